@@ -12,8 +12,8 @@
 # make dist   build everything that a release uploads into dist/; PLATFORMS=linux-amd64 builds less
 # make clean  remove what these made
 #
-# Needs Python 3.11 or newer with its venv module, and nothing else. Another interpreter or
-# another place for it: make test PYTHON=python3.15 VENV=.venv-3.15
+# Needs Python 3.15 or newer with its venv module, and nothing else. Another interpreter or
+# another place for it: make test PYTHON=python3.15 VENV=.venv-other
 
 PYTHON ?= python3
 VENV ?= .venv
@@ -66,11 +66,11 @@ lock:
 	@.lock/bin/python -m pip install --quiet uv
 	@for extra in '' dev; do \
 	  printf 'hatchling\neditables\n' | .lock/bin/uv pip compile --quiet --upgrade --universal \
-	    --python-version 3.11 --generate-hashes --no-annotate --custom-compile-command 'make lock' \
+	    --python-version 3.15 --generate-hashes --no-annotate --custom-compile-command 'make lock' \
 	    $${extra:+--extra $$extra} --output-file requirements$${extra:+-$$extra}.txt pyproject.toml - \
 	    || exit 1; \
 	done
-	@echo 'twine>=7,<8' | .lock/bin/uv pip compile --quiet --upgrade --universal --python-version 3.11 \
+	@echo 'twine>=7,<8' | .lock/bin/uv pip compile --quiet --upgrade --universal --python-version 3.15 \
 	  --generate-hashes --no-annotate --custom-compile-command 'make lock' --output-file release/twine.txt -
 	@rm -rf .lock
 
@@ -106,8 +106,8 @@ clean:
 	find kschedx tests -name __pycache__ -type d -prune -exec rm -rf {} +
 
 $(made):
-	@$(PYTHON) -c 'import sys; sys.exit(sys.version_info < (3, 11))' \
-	  || { echo 'kschedx needs Python 3.11 or newer: make PYTHON=/path/to/python3.11 ...' >&2; exit 1; }
+	@$(PYTHON) -c 'import sys; sys.exit(sys.version_info < (3, 15))' \
+	  || { echo 'kschedx needs Python 3.15 or newer: make PYTHON=/path/to/python3.15 ...' >&2; exit 1; }
 	@$(PYTHON) -m venv --clear $(VENV)
 	@touch $@
 

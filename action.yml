@@ -53,7 +53,7 @@ runs:
     - uses: actions/setup-python@v6
       id: python
       with:
-        python-version: "3.13"
+        python-version: "3.15"
         update-environment: false # the caller's later steps keep their Python
     - run: |
         venv="$RUNNER_TEMP/kschedx-venv"

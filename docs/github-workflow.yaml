@@ -14,7 +14,7 @@ jobs:
     runs-on: ubuntu-latest
     steps:
       - uses: actions/setup-python@v6
-        with: {python-version: "3.13"}
+        with: {python-version: "3.15"}
       - uses: actions/checkout@v5
         with: {repository: YOUR-ORG/kschedx, ref: COMMIT, path: kschedx}
       - run: |

@@ -33,8 +33,8 @@ from kschedx import __version__
 ROOT: Final = Path(__file__).parents[1]
 WHEELS: Final = ROOT / "build" / "wheels"
 PROJECT: Final[dict[str, Any]] = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]
-PYTHONS: Final = ("3.11", "3.12", "3.13", "3.14", "3.15")
-_PYTHONS: Final = f"Python {PYTHONS[0]} to {PYTHONS[-1]}"
+PYTHON: Final = (ROOT / ".python-version").read_text().strip()
+"""The only Python that can load the compiled modules of a single file."""
 PLATFORMS: Final = {
     # as Go and krew name them: as wheels name them
     "linux-amd64": ("manylinux2014_x86_64", "manylinux_2_17_x86_64", "manylinux_2_28_x86_64"),
@@ -44,8 +44,6 @@ PLATFORMS: Final = {
 }
 UNUSED: Final = {"aiohttp", "aiohttp-retry"}
 """Only the asynchronous half of the Kubernetes client imports them; kschedx does not."""
-OLDEST: Final = {"extra": "", "python_version": "3.11", "python_full_version": "3.11.0"}
-"""The Python that needs the most packages."""
 LEFT_OUT: Final = re.compile(r"kubernetes/aio/|[^/]+\.data/|[^/]+\.dist-info/RECORD$")
 COMPLETION_LINK: Final = (
     'ln -s kubectl-schedx "${KREW_ROOT:-$HOME/.krew}/bin/kubectl_complete-schedx"'
@@ -73,7 +71,7 @@ def needed(name: str = "kschedx", found: frozenset[str] = frozenset()) -> frozen
     declared = PROJECT["dependencies"] if name == "kschedx" else distribution(name).requires
     for requirement in map(Requirement, declared or []):
         other = canonicalize_name(requirement.name)
-        wanted = requirement.marker is None or requirement.marker.evaluate(OLDEST)
+        wanted = requirement.marker is None or requirement.marker.evaluate({"extra": ""})
         if wanted and other not in found | UNUSED:
             found = needed(other, found)
     return found
@@ -86,15 +84,15 @@ def locked() -> dict[str, str]:
     return {name: lines[name] for name in sorted(needed() - {"kschedx"})}
 
 
-def download(platform: str, python: str, lines: Iterable[str]) -> list[Path]:
-    """The wheels for that platform and Python."""
-    folder = WHEELS / f"{platform}-{python}"
+def download(platform: str, lines: Iterable[str]) -> list[Path]:
+    """The wheels for that platform."""
+    folder = WHEELS / f"{platform}-{PYTHON}"
     folder.mkdir(parents=True, exist_ok=True)
     wanted = folder / "requirements.txt"
     wanted.write_text("\n".join(lines))
     run(
         *("pip", "download", "--quiet", "--dest", str(folder), "--require-hashes", "--no-deps"),
-        *("--only-binary=:all:", "--python-version", python, "--requirement", str(wanted)),
+        *("--only-binary=:all:", "--python-version", PYTHON, "--requirement", str(wanted)),
         *(f"--platform={tag}" for tag in PLATFORMS[platform]),
     )
     return sorted(folder.glob("*.whl"))
@@ -112,7 +110,7 @@ def single_file(target: Path, platform: str, wheels: Iterable[Path]) -> Path:
     for name in sorted(content):
         digest.update(f"{name} {len(content[name])} ".encode() + content[name])
     start = (ROOT / "release" / "start.py").read_text()
-    words = {"@BUILD@": digest.hexdigest()[:16], "@PLATFORM@": platform, "@PYTHONS@": _PYTHONS}
+    words = {"@BUILD@": digest.hexdigest()[:16], "@PLATFORM@": platform, "@PYTHON@": PYTHON}
     for word, value in words.items():
         start = start.replace(word, value)
     content["__main__.py"] = start.encode()
@@ -161,7 +159,7 @@ def krew_manifest(archives: dict[str, Path]) -> dict[str, Any]:
                 "rollout would get stuck. It only lists objects and never changes the cluster."
             ),
             "caveats": (
-                f"This plugin needs {_PYTHONS} as python3 on your PATH.\n"
+                f"This plugin needs Python {PYTHON} as python3 on your PATH.\n"
                 "For shell completion, link it under the name that kubectl looks for:\n"
                 f"  {COMPLETION_LINK}"
             ),
@@ -192,13 +190,11 @@ def build(target: Path, platforms: Sequence[str]) -> None:
     pure: list[Path] = []
     archives = {}
     for platform in platforms:
-        wheels = [wheel, *pure]
-        for python in PYTHONS:
-            wheels += download(platform, python, lines.values())
-            if not pure:  # the others differ by platform and by Python
-                pure = [path for path in wheels[1:] if path.stem.endswith("-none-any")]
-                for path in pure:
-                    del lines[canonicalize_name(path.name.partition("-")[0])]
+        wheels = [wheel, *pure, *download(platform, lines.values())]
+        if not pure:  # the others differ by platform
+            pure = [path for path in wheels[1:] if path.stem.endswith("-none-any")]
+            for path in pure:
+                del lines[canonicalize_name(path.name.partition("-")[0])]
         archives[platform] = krew_archive(single_file(target, platform, wheels))
     manifest = yaml.safe_dump(krew_manifest(archives), sort_keys=False, width=100)
     (target / "schedx.yaml").write_text(manifest)

@@ -11,7 +11,7 @@ from contextlib import ExitStack
 from pathlib import Path
 from zipfile import ZipFile
 
-_NEEDS = "this file of kschedx needs @PYTHONS@ on @PLATFORM@, with glibc on Linux"
+_NEEDS = "this file of kschedx needs Python @PYTHON@ on @PLATFORM@, with glibc on Linux"
 
 
 def unpacked(archive: Path, at_end: ExitStack) -> Path:
@@ -40,7 +40,7 @@ def unpacked(archive: Path, at_end: ExitStack) -> Path:
 
 def start(at_end: ExitStack) -> None:
     """Run kschedx."""
-    if sys.version_info < (3, 11):  # noqa: UP036 - any python3 may start this file
+    if sys.version_info < (3, 15):  # any python3 may start this file
         sys.exit(_NEEDS)  # noqa: TID251
     sys.path[0] = str(unpacked(Path(__file__).parent, at_end))
     try:

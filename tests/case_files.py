@@ -7,7 +7,7 @@ expectations are model-labelled.
 
 from collections.abc import Callable
 from pathlib import Path
-from typing import Annotated, Any, Literal, TypeVar
+from typing import Annotated, Any, Literal
 
 import msgspec
 
@@ -119,10 +119,7 @@ class Optimum(CaseFile):
     nodes: int
 
 
-Case = TypeVar("Case")
-
-
-def read_case(path: Path, kind: type[Case]) -> Case:
+def read_case[Case](path: Path, kind: type[Case]) -> Case:
     """Decode a TOML or JSON file. An error names the file."""
     decode = msgspec.toml.decode if path.suffix == ".toml" else msgspec.json.decode
     try:
@@ -131,7 +128,7 @@ def read_case(path: Path, kind: type[Case]) -> Case:
         raise ValueError(f"{path}: {error}") from None
 
 
-def _cases(pattern: str, kind: type[Case], name_of: Callable[[Path], str]) -> dict[str, Case]:
+def _cases[Case](pattern: str, kind: type[Case], name_of: Callable[[Path], str]) -> dict[str, Case]:
     return {name_of(path): read_case(path, kind) for path in sorted(FIXTURES.glob(pattern))}
 
 

@@ -50,7 +50,7 @@ class Screen(NamedTuple):
     """For each pod in the table of victims, the rest of its line with single spaces."""
 
     @classmethod
-    def of(cls, text: str) -> "Screen":
+    def of(cls, text: str) -> Screen:
         """Parse the first card of a screen."""
         head, *rest = re.split(r"(?m)^What to do.*\n", text, maxsplit=1)
         paragraphs = [flat(each) for each in head.split("\n\n")]

@@ -107,15 +107,6 @@ def test_the_single_file_loads_re2(dist: Path, home: Path) -> None:
     assert ran(Path(python()), "-I", "-c", code, home=home) == (0, "100\n", "")
 
 
-def test_the_single_file_runs_on_the_other_python(dist: Path, home: Path, screen: str) -> None:
-    other = os.environ.get("KSCHEDX_OTHER_PYTHON", "")
-    if not other:
-        pytest.skip("needs a second Python: .ci/fresh names it in KSCHEDX_OTHER_PYTHON")
-    program = dist / f"kschedx-{__version__}-{HERE}.pyz"
-
-    assert ran(Path(other), str(program), *WHY, home=home) == (0, screen, "")
-
-
 def test_the_single_file_runs_without_a_home(dist: Path) -> None:
     """As in a container with a read-only file system."""
     program = dist / f"kschedx-{__version__}-{HERE}.pyz"

@@ -18,12 +18,12 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-python@v6
         with:
-          python-version: "3.11"
+          python-version: "3.15"
       - uses: actions/setup-go@v6 # builds the judges
         with:
           go-version: stable
           cache: false # there is no go.sum; the built judges are cached instead
-      - uses: mamba-org/setup-micromamba@v2 # installs Helm and the Pythons
+      - uses: mamba-org/setup-micromamba@v2 # installs Helm and kubectl
         with:
           init-shell: none
       - uses: actions/cache@v4

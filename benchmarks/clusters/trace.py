@@ -62,7 +62,8 @@ def cluster(waiting: int = 200) -> Iterator[Raw]:
         left = {
             name: sum((has[n] - needs[n]) / sizes[name][n] for n in (0, 1))
             for name, has in free.items()
-            if (not models or model_of[name] in models) and all(map(int.__le__, needs, has))
+            if (not models or model_of[name] in models)
+            and all(map(int.__le__, needs, has, strict=False))
         }
         if home := max(left, key=left.__getitem__, default=""):
             free[home] = [has - need for has, need in zip(free[home], needs, strict=True)]

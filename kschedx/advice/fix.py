@@ -57,19 +57,19 @@ class FixContext(Record, dict=True, eq=False):
     this order. The base class serves a manual step, which has its commands and its words already.
     """
 
-    def deliver(self, fix: "Fix") -> "Fix":
+    def deliver(self, fix: Fix) -> Fix:
         """Return the fix with its final steps and its price."""
         return fix
 
-    def assess(self, fix: "Fix") -> "Fix":
+    def assess(self, fix: Fix) -> Fix:
         """Return a fix for the card with the trial of its delivery."""
         return fix
 
-    def repeat(self, fix: "Fix") -> Repetition | None:
+    def repeat(self, fix: Fix) -> Repetition | None:
         """Make the fix, and simulate again what led to the problem; None if that is unknown."""
         return None
 
-    def describe(self, fix: "Fix") -> "Fix":
+    def describe(self, fix: Fix) -> Fix:
         """Return the fix with its text, which for a harmful one is a warning. Its steps stay."""
         return fix
 
@@ -263,7 +263,7 @@ class Fix(Record):
             lower_scoring_nodes=tuple(name for name in feasible if name not in excluded)
         )
 
-    def with_final_trial(self) -> "Fix":
+    def with_final_trial(self) -> Fix:
         """Return the fix with its final trial, which is too costly for any but the card's fixes."""
         return self if self.trial.is_final else self.context.assess(self).with_trial(is_final=True)
 

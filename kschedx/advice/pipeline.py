@@ -7,6 +7,7 @@ the card, which is the answer that is shown by default. The others are "details"
 """
 
 from collections.abc import Iterable, Iterator, Sequence
+from functools import cached_property
 
 from kschedx.advice.cut import order_and_fill_card
 from kschedx.advice.edits.manual import ManualStep
@@ -19,7 +20,7 @@ from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.advice.rules import FIX_RULES
 from kschedx.advice.trials.places import MAX_SHOWN
 from kschedx.advice.trials.review import Review
-from kschedx.base.record import Record, cached_property, replace
+from kschedx.base.record import Record, replace
 from kschedx.model.api.node import Node
 from kschedx.model.snapshot.snapshot import Snapshot
 

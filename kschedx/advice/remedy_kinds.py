@@ -55,12 +55,12 @@ class RemedyKind(enum.IntEnum):
     LOSE_DATA = enum.auto()
 
     @property
-    def side(self) -> "Side":
+    def side(self) -> Side:
         side, _ = _SIDE_AND_APPROACH[self]
         return side
 
     @property
-    def approach(self) -> "Approach":
+    def approach(self) -> Approach:
         _, approach = _SIDE_AND_APPROACH[self]
         return approach
 

@@ -40,7 +40,7 @@ class Proof(enum.Enum):
     """It cannot be simulated, as the installation of a driver cannot."""
 
     @classmethod
-    def of(cls, outcome: Outcome) -> "Proof":
+    def of(cls, outcome: Outcome) -> Proof:
         # A drain only has to move the pods, even those that keep crashing.
         had_nodes = not (outcome.waiting or outcome.drain)
         stays_unready = outcome.stop is not None and outcome.stop.code is StopCode.NOT_READY
@@ -95,7 +95,7 @@ class Trial(Record):
     """How many workloads still have the risk that the fix is meant to remove."""
     repetition: Repetition | None = None
     """What happens in the next rollout or drain after the fix; None if that was not tested."""
-    risk_keys: "tuple[RiskKey, ...]" = ()
+    risk_keys: tuple[RiskKey, ...] = ()
     """The keys of all risks that the user's script has with the fix."""
     effects_before_change: tuple[Effect, ...] | None = None
     """What the fix's commands do to Ready pods before the user's change; None if not simulated."""

@@ -9,13 +9,9 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from functools import wraps
-from typing import TypeVar
-
-K = TypeVar("K")
-V = TypeVar("V")
 
 
-def cached_for_last(build: Callable[[K], V]) -> Callable[[K], V]:
+def cached_for_last[K, V](build: Callable[[K], V]) -> Callable[[K], V]:
     """Wrap `build` so that it remembers the result for its most recent argument.
 
     Arguments are compared by identity.
@@ -34,7 +30,7 @@ def cached_for_last(build: Callable[[K], V]) -> Callable[[K], V]:
     return cached
 
 
-def cached_by_identity(build: Callable[[K], V], size: int) -> Callable[[K], V]:
+def cached_by_identity[K, V](build: Callable[[K], V], size: int) -> Callable[[K], V]:
     """Wrap `build` so that it remembers the results for up to `size` arguments.
 
     Arguments are compared by identity. When the cache is full, it is emptied completely.
@@ -54,7 +50,7 @@ def cached_by_identity(build: Callable[[K], V], size: int) -> Callable[[K], V]:
     return cached
 
 
-def cached_for_recent(build: Callable[[K], V], size: int) -> Callable[[K], V]:
+def cached_for_recent[K, V](build: Callable[[K], V], size: int) -> Callable[[K], V]:
     """Wrap `build` so that it remembers the results for its last `size` arguments.
 
     Arguments are compared with ==, and need not be hashable. That is fast for tuples and lists that
@@ -73,7 +69,7 @@ def cached_for_recent(build: Callable[[K], V], size: int) -> Callable[[K], V]:
     return cached
 
 
-class LazyDict(dict[K, V]):
+class LazyDict[K, V](dict[K, V]):
     """A dict that computes and keeps a missing value when it is indexed."""
 
     def __init__(self, compute: Callable[[K], V]) -> None:

@@ -7,16 +7,14 @@ holds `Deferred("package.module.Name")`, and the import happens on the first use
 
 import sys
 from collections.abc import Hashable, Mapping
+from functools import cached_property
 from importlib import import_module
 from types import new_class
-from typing import Generic, TypeVar
 
-from kschedx.base.record import Record, cached_property
-
-T = TypeVar("T")
+from kschedx.base.record import Record
 
 
-class Deferred(Record, Generic[T], dict=True):
+class Deferred[T](Record, dict=True):
     """A reference, by its dotted path, to a value that is imported on first use."""
 
     path: str
@@ -29,7 +27,7 @@ class Deferred(Record, Generic[T], dict=True):
         return imported
 
 
-class DeferredClass(Deferred[type[T]], Generic[T]):
+class DeferredClass[T](Deferred[type[T]]):
     """A reference to a class that can be used in lookups without importing the class."""
 
     base: type = object
@@ -58,18 +56,18 @@ class DeferredClass(Deferred[type[T]], Generic[T]):
         return new_class(self.name, (self.base,))
 
 
-ByClass = Mapping[Hashable, T]
+type ByClass[T] = Mapping[Hashable, T]
 """A table whose keys are classes, or `DeferredClass` references to them."""
 
 
-def entry_for_class(kind: type, table: ByClass[T]) -> T | None:
+def entry_for_class[T](kind: type, table: ByClass[T]) -> T | None:
     """Return the table's value for exactly the class `kind`; None if it has none."""
     if kind in table:
         return table.get(kind)
     return table.get(DeferredClass(f"{kind.__module__}.{kind.__name__}"))
 
 
-def inherited_entry(kind: type, table: ByClass[T]) -> T:
+def inherited_entry[T](kind: type, table: ByClass[T]) -> T:
     """Return the table's value for the class `kind`, or else for its nearest base class.
 
     The table must have an entry for one of these classes.

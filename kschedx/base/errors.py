@@ -26,7 +26,7 @@ class KschedxError(Exception):
     parts: the individual errors, if this error summarizes several.
     """
 
-    parts: tuple["KschedxError", ...] = ()
+    parts: tuple[KschedxError, ...] = ()
 
     def __init__(
         self,

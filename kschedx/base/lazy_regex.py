@@ -4,10 +4,10 @@ A command uses few of the patterns that it imports, and compiling all would dela
 """
 
 import re
-from typing import Any, AnyStr, Generic, cast
+from typing import Any, AnyStr, cast
 
 
-class _LazyPattern(Generic[AnyStr]):
+class _LazyPattern[AnyStr: (bytes, str)]:
     """A stand-in for `re.Pattern` that compiles the pattern when an attribute is first read."""
 
     def __init__(self, pattern: AnyStr, flags: int) -> None:
@@ -19,7 +19,7 @@ class _LazyPattern(Generic[AnyStr]):
         return value
 
 
-def lazy_compile(pattern: AnyStr, flags: int = 0) -> re.Pattern[AnyStr]:
+def lazy_compile[AnyStr: (bytes, str)](pattern: AnyStr, flags: int = 0) -> re.Pattern[AnyStr]:
     """Work like `re.compile`, but put off compiling until the pattern is used.
 
     The result is not a real `re.Pattern`. Call its methods, as in `PATTERN.match(text)`, and do not

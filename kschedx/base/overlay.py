@@ -23,21 +23,18 @@ from collections.abc import (
     ValuesView,
 )
 from collections.abc import Set as AbstractSet
+from functools import cached_property
 from itertools import compress, count, filterfalse
 from operator import is_not
-from typing import Any, Generic, TypeVar
+from typing import Any
 
 from kschedx.base.caching import cached_for_last
-from kschedx.base.record import cached_property
-
-G = TypeVar("G", bound=Hashable)
-V = TypeVar("V")
 
 MAX_SIZE_TO_COPY = 250
 """A mapping up to this size is copied, as lookups in an Overlay are slower than in a dict."""
 
 
-class Overlay(Mapping[str, V]):
+class Overlay[V](Mapping[str, V]):
     """A read-only view of `base` without the `removed` keys, and with the `changed` entries.
 
     Its order is the one that a dict would have after the same changes. Create it with
@@ -111,7 +108,7 @@ class Overlay(Mapping[str, V]):
         return _copy_with(part, changed, removed) if changed or removed else part
 
 
-def _copy_with(
+def _copy_with[V](
     items: Mapping[str, V], changed: Mapping[str, V], removed: Iterable[str]
 ) -> dict[str, V]:
     copy = dict(items)
@@ -121,11 +118,11 @@ def _copy_with(
     return copy
 
 
-def _as_overlay(items: Mapping[str, V]) -> Overlay[V]:
+def _as_overlay[V](items: Mapping[str, V]) -> Overlay[V]:
     return items if type(items) is Overlay else Overlay(items, {}, frozenset(), len(items))
 
 
-def updated_mapping(
+def updated_mapping[V](
     items: Mapping[str, V], changed: Mapping[str, V], removed: Collection[str] = ()
 ) -> Mapping[str, V]:
     """Return `items` without the `removed` keys, and then with the `changed` entries."""
@@ -145,7 +142,7 @@ def updated_mapping(
     return new
 
 
-def changed_keys(before: Mapping[str, V], after: Mapping[str, V]) -> list[str]:
+def changed_keys[V](before: Mapping[str, V], after: Mapping[str, V]) -> list[str]:
     """Return the keys that were added, removed or given another value.
 
     Values are compared by identity. Added keys are in the order that they have in `after`.
@@ -166,10 +163,10 @@ def changed_keys(before: Mapping[str, V], after: Mapping[str, V]) -> list[str]:
     return [key for key in candidates if before.get(key) is not after.get(key)]
 
 
-def _compare_all_entries(before: Mapping[str, V], after: Mapping[str, V]) -> list[str]:
+def _compare_all_entries[V](before: Mapping[str, V], after: Mapping[str, V]) -> list[str]:
     """Return the removed keys, and then the added or changed keys, by looking at every entry."""
     # `map`, `compress` and `filterfalse` keep these loops over large mappings in C.
-    differs = map(is_not, after.values(), map(before.get, after))
+    differs = map(is_not, after.values(), map(before.get, after), strict=False)
     added_or_changed = list(compress(after, differs))
     changed_count = sum(map(before.__contains__, added_or_changed))
     unchanged_count = len(after) - len(added_or_changed)
@@ -209,7 +206,7 @@ def _positions(items: Mapping[str, object]) -> dict[str, int]:
     return dict(zip(items, count()))
 
 
-class Grouping(Generic[G, V]):
+class Grouping[G: Hashable, V]:
     """An index of a mapping's keys by group, such as of pod keys by node.
 
     `groups_of` returns the groups that a value belongs to. The index remembers the last mapping

@@ -1,32 +1,17 @@
 """`Record`, the base class of kschedx's own immutable data classes.
 
 This module also exports the helpers that go with it. `astuple`, `field` and `replace` work like
-their namesakes in `dataclasses`, and `cached_property` like the one in `functools`. `asdict`
-returns the fields of a record by name, without converting their values.
+their namesakes in `dataclasses`. `asdict` returns the fields of a record by name, without
+converting their values.
 """
 
-import functools
-import sys
-from typing import TYPE_CHECKING, dataclass_transform
+from typing import dataclass_transform
 
 import msgspec
 from msgspec import field as field
 from msgspec.structs import asdict as asdict
 from msgspec.structs import astuple as astuple
 from msgspec.structs import replace as replace
-
-if TYPE_CHECKING or sys.version_info >= (3, 12):
-    from functools import cached_property as cached_property
-else:
-
-    class cached_property(functools.cached_property):  # noqa: N801 - it stands in for that name
-        """A cached property without the slow lock that Python 3.12 has removed."""
-
-        def __get__(self, instance: object, owner: type | None = None) -> object:
-            if instance is None:
-                return self
-            value = instance.__dict__[self.attrname] = self.func(instance)
-            return value
 
 
 @dataclass_transform(frozen_default=True, field_specifiers=(field,))

@@ -23,7 +23,7 @@ def pause_until_read() -> None:
     gc.disable()
 
 
-def resume_after_reading(snapshot: "Snapshot") -> None:
+def resume_after_reading(snapshot: Snapshot) -> None:
     """Turn the garbage collector back on after a snapshot has been read.
 
     The collector will skip all objects that already exist, including the snapshot.

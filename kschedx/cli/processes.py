@@ -15,11 +15,11 @@ from collections.abc import Sequence
 from contextlib import suppress
 from typing import IO, Any
 
-from kschedx.base.parallel import Part, Result, Work
+from kschedx.base.parallel import Work
 from kschedx.base.words import OnProgress
 
 
-def map_in_processes(
+def map_in_processes[Part, Result](
     work: Work[Part, Result], parts: Sequence[Part], on_progress: OnProgress
 ) -> list[Result]:
     """Run `work` on all parts in parallel, and return the results in the order of the parts.
@@ -78,7 +78,7 @@ def _fork_worker(work: Work[Any, Any], parts: Sequence[Any]) -> tuple[int, IO[by
 
     read_fd, write_fd = os.pipe()
     with warnings.catch_warnings():
-        # Python 3.12 warns if a process with threads forks. Our threads draw the progress bar or
+        # Python warns if a process with threads forks. Our threads draw the progress bar or
         # serve clients, and a child does neither.
         warnings.simplefilter("ignore", DeprecationWarning)
         pid = os.fork()

@@ -7,11 +7,10 @@ should provide it. A *lead* is a finding about an actor, such as that its pod is
 """
 
 from collections.abc import Iterator, Mapping, Sequence
-from functools import cache
+from functools import cache, cached_property
 from itertools import islice, takewhile
 from typing import Final
 
-from kschedx.base.record import cached_property
 from kschedx.diagnosis.evidence import Evidence
 from kschedx.diagnosis.leads.actors import Actor, ActorState, find_actor
 from kschedx.diagnosis.leads.certainty import Certainty

@@ -9,10 +9,10 @@ their main reason to reject the pod, for example 3 for a taint and 2 for too lit
 from __future__ import annotations
 
 from collections.abc import Callable, Hashable, Iterable, Sequence, Set
-from functools import cache, partial
-from typing import TYPE_CHECKING, Final, TypeVar
+from functools import cache, cached_property, partial
+from typing import TYPE_CHECKING, Final
 
-from kschedx.base.record import Record, cached_property, replace
+from kschedx.base.record import Record, replace
 from kschedx.base.words import join_few_names
 from kschedx.diagnosis.autoscaling.events import report_with_events
 from kschedx.diagnosis.autoscaling.report import ScaleUpReport
@@ -82,7 +82,6 @@ if TYPE_CHECKING:
     from kschedx.replay.autoscalers.autoscaler import Autoscaler
     from kschedx.replay.simulate.waiting_forecast import WaitingForecast
 
-C = TypeVar("C", bound=Cause)
 _ROOM_IS_BEING_FREED: Final = (Situation.PREEMPTION_WILL_HELP, Situation.WAITING_FOR_TERMINATING)
 """The situations in which other pods are about to leave, and make room for the pod."""
 _WAITING_MAY_HELP: Final = frozenset(
@@ -269,7 +268,7 @@ class Evidence(Record, dict=True):
         # `best_nodes` are the best nodes that fit the pod.
         return () if self.attempt.best_nodes else self.funnel.remaining_groups
 
-    def common_causes(self, kind: type[C]) -> dict[str, C]:
+    def common_causes[C: Cause](self, kind: type[C]) -> dict[str, C]:
         """Return the main cause on each node of `remaining_groups`, if all have the type `kind`.
 
         The result is empty if any of these nodes has a main cause of another type.

@@ -10,10 +10,10 @@ the answer, and the labelled rows below it. A row that is a *detail* is shown on
 """
 
 from collections.abc import Hashable, Iterable, Iterator, Sequence
-from functools import partial
+from functools import cached_property, partial
 from typing import TYPE_CHECKING, Final, Literal
 
-from kschedx.base.record import cached_property, replace
+from kschedx.base.record import replace
 from kschedx.base.words import join_all
 from kschedx.diagnosis.blame import gets_further, repair_meeting_need
 from kschedx.diagnosis.common_rows import common_rows
@@ -95,13 +95,13 @@ class Investigation(TracedDiagnosis):
     """False if the caller looks for the pod's further obstacles itself."""
 
     @cached_property
-    def obstacle_search(self) -> "ObstacleSearch":
+    def obstacle_search(self) -> ObstacleSearch:
         from kschedx.diagnosis.obstacles.in_cluster import ObstacleSearch
 
         return ObstacleSearch(self.evidence, self.diagnosis)
 
     @cached_property
-    def obstacles(self) -> "tuple[FoundObstacle, ...]":
+    def obstacles(self) -> tuple[FoundObstacle, ...]:
         """What keeps the pod from running, in order: the diagnosed cause, and what is behind it."""
         evidence = self.evidence
         subject = evidence.subject
@@ -111,7 +111,7 @@ class Investigation(TracedDiagnosis):
         return self.obstacle_search.obstacles() if self.lists_obstacles and is_stuck else ()
 
     @cached_property
-    def later_rejections(self) -> "tuple[Investigation, ...]":
+    def later_rejections(self) -> tuple[Investigation, ...]:
         """The diagnoses of the later obstacles that keep the pod from a node, each by itself."""
         return tuple(
             Investigation(found.evidence, found.diagnosis, (), (), lists_obstacles=False)
@@ -128,7 +128,7 @@ class Investigation(TracedDiagnosis):
         return second_obstacle_clause(self.obstacles)
 
     @cached_property
-    def culprit(self) -> "Culprit | None":
+    def culprit(self) -> Culprit | None:
         """The recent changes that are to blame; None if there are none.
 
         No changes are looked for if a broken component explains the problem, or if it is passing.

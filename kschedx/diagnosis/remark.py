@@ -7,7 +7,7 @@ rejected the pod. `CauseIndex` looks these up by node and by type.
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from itertools import islice
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 from kschedx.base.published import Facts
 from kschedx.base.record import Record, field
@@ -20,8 +20,6 @@ from kschedx.replay.engine.traces import AlikeNodes
 
 MAX_NAMED_OBJECTS: Final = 20
 """The maximum number of objects that a remark lists. Its `facts` then have the total number."""
-
-C = TypeVar("C", bound=Cause)
 
 
 class Remark(Record):
@@ -82,11 +80,11 @@ class CauseIndex:
         """The causes on each node that the scheduler evaluated, by node name."""
         return self._traces.causes_by_node
 
-    def distinct_causes(self, kind: type[C]) -> list[C]:
+    def distinct_causes[C: Cause](self, kind: type[C]) -> list[C]:
         """Return the causes of this type, once for all nodes that differ only in amounts."""
         return self._traces.example_causes(kind)
 
-    def on_nodes(self, kind: type[C]) -> list[tuple[str, C]]:
+    def on_nodes[C: Cause](self, kind: type[C]) -> list[tuple[str, C]]:
         """Return (node name, cause) for each cause of this type or of a subclass.
 
         The list is cached, so the caller must not change it.
@@ -102,7 +100,9 @@ class CauseIndex:
             ]
         return self._on_nodes_cache[kind]
 
-    def on_nodes_if(self, kind: type[C], test: Callable[[C], object]) -> list[tuple[str, C]]:
+    def on_nodes_if[C: Cause](
+        self, kind: type[C], test: Callable[[C], object]
+    ) -> list[tuple[str, C]]:
         """Return (node name, cause) for each cause of this type that passes `test`.
 
         `test` must not read amounts, because it is first tried on one example from each group of
@@ -112,7 +112,7 @@ class CauseIndex:
             return []
         return [(node, cause) for node, cause in self.on_nodes(kind) if test(cause)]
 
-    def all(self, kind: type[C]) -> list[C]:
+    def all[C: Cause](self, kind: type[C]) -> list[C]:
         """Return the causes of this type on all nodes, followed by those from PreFilter."""
         from_prefilter = [cause for cause in self._prefilter_causes if isinstance(cause, kind)]
         return [cause for _, cause in self.on_nodes(kind)] + from_prefilter

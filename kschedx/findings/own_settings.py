@@ -127,7 +127,7 @@ class BaselineChange(Record):
     """The entries that the change adds, or whose amount it raises."""
 
     @classmethod
-    def between(cls, base: Sequence[Finding], own: Sequence[Finding]) -> "BaselineChange":
+    def between(cls, base: Sequence[Finding], own: Sequence[Finding]) -> BaselineChange:
         new = worse_than(own, base)
         raised_keys = {entry.key for entry in new}
         unchanged = (entry for entry in own if entry not in new)

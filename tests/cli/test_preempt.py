@@ -88,7 +88,7 @@ def preempt(tmp_path):
     def ask_about(name, count, *options):
         items = [
             *map(node, "abc"),
-            *map(priority_class, CLASSES, CLASSES.values()),
+            *map(priority_class, CLASSES, CLASSES.values(), strict=False),
             *deployment("scorer", "4", "a", "b", **of_class("low")),
             *deployment("cache", "4", "c", **of_class("middle")),
             *deployment("run", "4", *[""] * count, **of_class(name)),

@@ -96,7 +96,7 @@ def facts() -> Iterator[str]:
                 continue
             try:
                 choices = _schema(hints[name], {})
-            except (AssertionError, TypeError):  # no report has a field of this type
+            except AssertionError, TypeError:  # no report has a field of this type
                 choices = {}
             types = sorted({_type(choice) for choice in choices.get("anyOf", [choices])})
             yield f"fact {cause.code} {camel_case(name)} {'|'.join(types)}"

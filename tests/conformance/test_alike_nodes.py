@@ -36,7 +36,7 @@ def test_grouped_results_equal_those_of_single_nodes(family):
             rules = scheduler.prepare_rules(cluster.find_pod(case.pod), cluster)
             nodes = (node for name, node in cluster.nodes.items() if rules.evaluates(name))
             single = [(node.name, rules.trace(node)) for node in nodes]
-        except (KschedxError, CycleError, KeyError):  # KeyError: a pod of another scheduler
+        except KschedxError, CycleError, KeyError:  # KeyError: a pod of another scheduler
             continue
 
         grouped = rules.traces(cluster, every=True)

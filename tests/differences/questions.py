@@ -28,10 +28,10 @@ class Question(NamedTuple):
     """The working directory. If that is a checkout, the arguments name its commit."""
 
     @classmethod
-    def of(cls, command: str, *arguments: str, text: str = "") -> "Question":
+    def of(cls, command: str, *arguments: str, text: str = "") -> Question:
         return cls((command, *_AS_JSON, *arguments, *(["-"] if text else [])), text)
 
-    def as_screen(self, *options: str) -> "Question":
+    def as_screen(self, *options: str) -> Question:
         """Return the same question, with these options in place of `-o json`."""
         command, *others = self.arguments
         return self._replace(arguments=(command, *options, *others[len(_AS_JSON) :]))

@@ -372,7 +372,7 @@ def _is_patch_enough(operated: OperatorResource, scope: FixScope) -> bool:
 
 
 def _where_to_change_row(
-    step: Step, operated: OperatorResource, change: "_ResourceChange", command: CommandLine
+    step: Step, operated: OperatorResource, change: _ResourceChange, command: CommandLine
 ) -> Row:
     """Return the row that names the custom resource and its field. `command` patches that."""
     assert step.target is not None

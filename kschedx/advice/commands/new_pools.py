@@ -12,6 +12,7 @@ number of nodes that it takes if they all join at once, or 0 if `edit.count` is 
 
 import re
 from collections.abc import Iterator, Mapping, Sequence
+from functools import cached_property
 from typing import Any, Final, Self
 
 from kschedx.advice.edits.accept_new_pool import AcceptNewPool
@@ -23,7 +24,7 @@ from kschedx.advice.edits.moves import replicas
 from kschedx.advice.edits.node_words import NEW_DOMAIN_PREFIX
 from kschedx.advice.edits.required_labels import required_label_keys
 from kschedx.base.lazy_regex import lazy_compile
-from kschedx.base.record import Record, cached_property, replace
+from kschedx.base.record import Record, replace
 from kschedx.base.words import join_all, noun_and_names
 from kschedx.model.api.json_patch import as_document
 from kschedx.model.api.node import Node, Taint

@@ -10,7 +10,7 @@ An edit is one change within a fix (see `edit.py`). Its `apply...` methods make 
 from collections.abc import Iterator
 from typing import ClassVar, cast
 
-from kschedx.advice.edits.edit import Cost, Edit, FixScope, Step, WorkloadT
+from kschedx.advice.edits.edit import Cost, Edit, FixScope, Step
 from kschedx.advice.kubectl.diffs import Diff
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
@@ -19,7 +19,7 @@ from kschedx.model.api.horizontal_autoscaler import HorizontalPodAutoscaler
 from kschedx.model.api.json_patch import Operation
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.saved_facts import FieldOwners
-from kschedx.model.api.workloads.workload import Scalable, Workload
+from kschedx.model.api.workloads.workload import Scalable, Templated, Workload
 from kschedx.model.cluster.views.cluster_view import ClusterView
 from kschedx.model.cluster.wording.printed_commands import forget_replicas_command
 from kschedx.model.cluster.wording.references import ObjectIdentity
@@ -175,5 +175,5 @@ class KeepReplicas(Edit):
             self, owner=Owner.of(item), manifest_replicas=stated, replicas=stored.replicas
         )
 
-    def apply_to_workload(self, workload: WorkloadT) -> WorkloadT:
+    def apply_to_workload[WorkloadT: Templated](self, workload: WorkloadT) -> WorkloadT:
         return cast("WorkloadT", cast("Scalable", workload).with_replicas(self.replicas))

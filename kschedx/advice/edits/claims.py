@@ -11,15 +11,7 @@ from collections.abc import Iterator
 from typing import ClassVar, Final, Self
 
 from kschedx.advice.edits.deletions import DeletePods
-from kschedx.advice.edits.edit import (
-    CLAIM_TEMPLATES,
-    Cost,
-    Edit,
-    FixScope,
-    KeyedEdit,
-    Step,
-    WorkloadT,
-)
+from kschedx.advice.edits.edit import CLAIM_TEMPLATES, Cost, Edit, FixScope, KeyedEdit, Step
 from kschedx.advice.kubectl.recreation import (
     copy_class_command,
     recreate_claim_command,
@@ -46,7 +38,7 @@ from kschedx.model.api.storage import (
     PersistentVolumeClaimTemplate,
     StorageClass,
 )
-from kschedx.model.api.workloads.workload import Workload
+from kschedx.model.api.workloads.workload import Templated, Workload
 from kschedx.model.cluster.storage.claims import (
     bound_to_each_other,
     ephemeral_volume_for,
@@ -434,7 +426,7 @@ class ProvideClaim(KeyedEdit):
         changed = (with_storage_class(claim, self.storage_class) for claim in claims)
         return cluster.with_objects([*late_binding_version(self.storage_class, cluster), *changed])
 
-    def apply_to_workload(self, workload: WorkloadT) -> WorkloadT:
+    def apply_to_workload[WorkloadT: Templated](self, workload: WorkloadT) -> WorkloadT:
         """Give the class to the claim template too, from which later replicas get their claims."""
         if self.former_class is None:
             return workload

@@ -10,7 +10,7 @@ An edit is one change within a fix (see `edit.py`). Its `apply...` methods make 
 from typing import Any, ClassVar, Final
 
 from kschedx.advice.edits.corrections import CorrectValue
-from kschedx.advice.edits.edit import Cost, Edit, FixScope, PodEdit, Step, WorkloadT
+from kschedx.advice.edits.edit import Cost, Edit, FixScope, PodEdit, Step
 from kschedx.advice.edits.manual import waiting_step
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
@@ -48,7 +48,7 @@ class UnreadFieldEdit(PodEdit):
     def apply_to_pod(self, pod: Pod) -> Pod:
         return pod
 
-    def apply_to_workload(self, workload: WorkloadT) -> WorkloadT:
+    def apply_to_workload[WorkloadT: Templated](self, workload: WorkloadT) -> WorkloadT:
         # The fact stands in for the field, so that a simulation sees a new template.
         before = workload.template.metadata.facts.changed_fields
         return workload.with_template_facts(changed_fields=(*before, self.field))
@@ -76,7 +76,7 @@ class CorrectServiceAccount(UnreadFieldEdit):
     def describe(self, scope: FixScope) -> str:
         return self.correction.describe(scope)
 
-    def apply_to_workload(self, workload: WorkloadT) -> WorkloadT:
+    def apply_to_workload[WorkloadT: Templated](self, workload: WorkloadT) -> WorkloadT:
         return with_facts(
             super().apply_to_workload(workload), service_account=self.correction.right
         )
@@ -288,7 +288,7 @@ class Resume(Edit):
     def message(self) -> str:
         return f"resume {self.target.kind} {self.target.name}"
 
-    def apply_to_workload(self, workload: WorkloadT) -> WorkloadT:
+    def apply_to_workload[WorkloadT: Templated](self, workload: WorkloadT) -> WorkloadT:
         untyped: Any = workload
         return replace(workload, spec=replace(untyped.spec, **{self.field: False}))
 

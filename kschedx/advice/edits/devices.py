@@ -8,7 +8,7 @@ An edit is one change within a fix (see `edit.py`). Its `apply...` methods make 
 """
 
 from collections.abc import Iterator, Sequence
-from typing import ClassVar, TypeVar
+from typing import ClassVar
 
 from kschedx.advice.edits.edit import (
     NODE_OWNER,
@@ -53,8 +53,6 @@ from kschedx.model.cluster.wording.printed_commands import (
 )
 from kschedx.model.cluster.wording.references import ObjectIdentity
 
-R = TypeVar("R", ExactDeviceRequest, DeviceSubRequest)
-
 
 class DeviceEdit(Edit):
     """Base class of the edits of one device request, in a ResourceClaim or in its template."""
@@ -65,7 +63,7 @@ class DeviceEdit(Edit):
     request: str
     """The request's name, such as "gpu", or "gpu/large" for an entry of `firstAvailable`."""
 
-    def apply_to_request(self, request: R) -> R:
+    def apply_to_request[R: (ExactDeviceRequest, DeviceSubRequest)](self, request: R) -> R:
         raise NotImplementedError
 
     def _apply_to_spec(self, spec: ResourceClaimSpec) -> ResourceClaimSpec:
@@ -150,7 +148,7 @@ class UseDeviceClass(DeviceEdit):
     def message(self) -> str:
         return f"use DeviceClass {self.device_class} instead of {self.former}"
 
-    def apply_to_request(self, request: R) -> R:
+    def apply_to_request[R: (ExactDeviceRequest, DeviceSubRequest)](self, request: R) -> R:
         return replace(request, device_class_name=self.device_class)
 
 
@@ -168,7 +166,7 @@ class RequestFewerDevices(DeviceEdit, CountEdit):
             f"lower the device count of request {self.request} from {self.before} to {self.after}"
         )
 
-    def apply_to_request(self, request: R) -> R:
+    def apply_to_request[R: (ExactDeviceRequest, DeviceSubRequest)](self, request: R) -> R:
         return replace(request, count=self.after)
 
 
@@ -187,7 +185,7 @@ class TolerateDeviceTaint(DeviceEdit):
     def message(self) -> str:
         return f"add a toleration for {self.taint} to request {self.request}"
 
-    def apply_to_request(self, request: R) -> R:
+    def apply_to_request[R: (ExactDeviceRequest, DeviceSubRequest)](self, request: R) -> R:
         key = self.taint.key
         value = self.taint.value
         effect = self.taint.effect
@@ -241,7 +239,7 @@ class CheckAttribute(DeviceEdit):
     def message(self) -> str:
         return f"put has({self.path}) && before the selector of request {self.request}"
 
-    def apply_to_request(self, request: R) -> R:
+    def apply_to_request[R: (ExactDeviceRequest, DeviceSubRequest)](self, request: R) -> R:
         return replace(
             request, selectors=_with_has_check(request.selectors, self.selector, self.path)
         )

@@ -12,7 +12,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import ClassVar, Final, Self, cast
 
-from kschedx.advice.edits.edit import Cost, Edit, FixScope, Step, WorkloadT
+from kschedx.advice.edits.edit import Cost, Edit, FixScope, Step
 from kschedx.advice.edits.workloads import WorkloadEdit
 from kschedx.advice.kubectl.diffs import object_with_path
 from kschedx.advice.remedy_kinds import RemedyKind
@@ -23,7 +23,7 @@ from kschedx.model.api.meta import LabelSelector, LabelSelectorRequirement
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.policy import PodDisruptionBudget
 from kschedx.model.api.workloads.rollable import Rollable
-from kschedx.model.api.workloads.workload import Scalable
+from kschedx.model.api.workloads.workload import Scalable, Templated
 from kschedx.model.cluster.views.cluster_view import ClusterView
 from kschedx.model.cluster.wording.command_line import (
     NO_COMMAND,
@@ -114,7 +114,7 @@ class RestartElsewhere(BeforeDrain):
     def rows(self, scope: FixScope) -> Iterator[Row]:
         yield Row(Label.ASK, "the workload's owner", is_detail=True)
 
-    def apply_to_workload(self, workload: WorkloadT) -> WorkloadT:
+    def apply_to_workload[WorkloadT: Templated](self, workload: WorkloadT) -> WorkloadT:
         if Owner.of(workload) != self.owner:
             return workload
         assert isinstance(workload, Rollable)
@@ -175,7 +175,7 @@ class AddReplicaForDrain(BeforeDrain):
         yield Row(Label.ASK, "the workload's owner", is_detail=True)
         yield from _cordon_note(not_cordoned(self.nodes_to_cordon, scope.cluster))
 
-    def apply_to_workload(self, workload: WorkloadT) -> WorkloadT:
+    def apply_to_workload[WorkloadT: Templated](self, workload: WorkloadT) -> WorkloadT:
         if Owner.of(workload) != self.owner:
             return workload
         return cast("WorkloadT", cast("Scalable", workload).with_replicas(self.replicas))

@@ -10,11 +10,12 @@ A fix consists of one or more edits, such as "uncordon n1". Each edit can do thr
 import enum
 import re
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from typing import Any, ClassVar, Final, Self, TypeVar, cast
+from functools import cached_property
+from typing import Any, ClassVar, Final, Self, cast
 
 from kschedx.advice.kubectl.recreation import find_recreatable, recreate_command
 from kschedx.advice.remedy_kinds import RemedyKind
-from kschedx.base.record import Record, cached_property, replace
+from kschedx.base.record import Record, replace
 from kschedx.model.api.json_patch import Operation, json_patch
 from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod, PodTemplate
@@ -79,9 +80,6 @@ class FixScope(Naming, dict=True):
         ):  # rounded down, and rounded up
             unit = Unit.of(resource, after, [before, 1])
         return unit.format_number(before, needed=True), unit.format_number(after)
-
-
-WorkloadT = TypeVar("WorkloadT", bound=Templated)
 
 
 class Cost(enum.IntEnum):
@@ -166,7 +164,7 @@ class Step(Record):
     """The pod that must still wait for `command` to succeed, as "namespace/name"."""
     may_be_gone: bool = False
     """Whether the controller may have replaced the pod to delete by then."""
-    edit: "Edit | None" = None
+    edit: Edit | None = None
     """The edit that the step makes; None for a step that only follows from the others."""
 
     @property
@@ -278,7 +276,7 @@ class Edit(Record):
         """Return versions of the edit that change its amount less, the smallest change first."""
         return ()
 
-    def relies_on(self, other: "Edit") -> bool:
+    def relies_on(self, other: Edit) -> bool:
         """Return whether the edit makes no sense without `other`, even if it happens to work."""
         return False
 
@@ -354,7 +352,7 @@ class Edit(Record):
         """Return the changed cluster. An edit that needs the pod overrides `apply` instead."""
         return cluster
 
-    def apply_to_workload(self, workload: WorkloadT) -> WorkloadT:
+    def apply_to_workload[WorkloadT: Templated](self, workload: WorkloadT) -> WorkloadT:
         return workload
 
     def can_be_made_in(self, cluster: ClusterView) -> bool:
@@ -364,7 +362,7 @@ class Edit(Record):
         """
         return True
 
-    def for_workload(self, item: Workload, stored: Workload | None) -> "Edit | None":
+    def for_workload(self, item: Workload, stored: Workload | None) -> Edit | None:
         """Return the same edit for another workload; None if that workload gets no edit.
 
         `item` is the workload as the user's change leaves it, and `stored` as the cluster has it.
@@ -375,7 +373,7 @@ class Edit(Record):
         """Return the instructions for making the edit. By default, they have no command."""
         return Step(self.code, self.message)
 
-    def for_neighbour(self, snapshot: Snapshot) -> "tuple[Edit, Pod] | None":
+    def for_neighbour(self, snapshot: Snapshot) -> tuple[Edit, Pod] | None:
         """If the edit changes another workload, return it as that workload's own, with its pod.
 
         Return None if the edit changes no other workload.
@@ -469,7 +467,9 @@ def apply_all(edits: Edits, pod: Pod, cluster: ClusterView) -> tuple[Pod, Cluste
     return pod, cluster
 
 
-def apply_to_workload(edits: Iterable[Edit], workload: WorkloadT) -> WorkloadT:
+def apply_to_workload[WorkloadT: Templated](
+    edits: Iterable[Edit], workload: WorkloadT
+) -> WorkloadT:
     """Return the workload after the edits."""
     for edit in edits:
         workload = edit.apply_to_workload(workload)
@@ -528,7 +528,7 @@ class PodEdit(Edit):
     def apply(self, pod: Pod, cluster: ClusterView) -> tuple[Pod, ClusterView]:
         return self.apply_to_pod(pod), cluster
 
-    def apply_to_workload(self, workload: WorkloadT) -> WorkloadT:
+    def apply_to_workload[WorkloadT: Templated](self, workload: WorkloadT) -> WorkloadT:
         changed = workload.with_each_template(self._apply_to_template)
         return changed if changed == workload else changed.allowing_recreation()
 

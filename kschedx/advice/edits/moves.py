@@ -288,7 +288,7 @@ class HoldPods(Edit):
     def describe(self, scope: FixScope) -> str:
         return f"{join_names(self._actions(scope))} until {self.until}"
 
-    def _holds(self, cluster: ClusterView) -> list["_Hold"]:
+    def _holds(self, cluster: ClusterView) -> list[_Hold]:
         """Return one hold for each controller of the pods, and for each pod that has none."""
         pods = (cluster.snapshot.all(Pod)[key] for key in self.pods)
         pod_by_owner = {(pod.namespace, pod.metadata.controller or pod.name): pod for pod in pods}

@@ -4,13 +4,14 @@ The rest of the change stays, such as a new image. The parts are the culprits of
 """
 
 from collections.abc import Sequence
+from functools import cached_property
 from typing import Any, ClassVar, Final, Self, cast
 
-from kschedx.advice.edits.edit import FixScope, PodEdit, Step, WorkloadT
+from kschedx.advice.edits.edit import FixScope, PodEdit, Step
 from kschedx.advice.kubectl.diffs import diff_of
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.lazy_regex import lazy_compile
-from kschedx.base.record import cached_property, replace
+from kschedx.base.record import replace
 from kschedx.diagnosis.history.template_words import describe_undoing
 from kschedx.diagnosis.obstacles.obstacle import PodObstacle
 from kschedx.diagnosis.repairs import carry_over
@@ -18,7 +19,7 @@ from kschedx.model.api.convert import convert
 from kschedx.model.api.json_patch import Operation, diff_documents
 from kschedx.model.api.pod import Pod, PodTemplate
 from kschedx.model.api.saved_facts import HIDDEN_VALUE
-from kschedx.model.api.workloads.workload import Workload
+from kschedx.model.api.workloads.workload import Templated, Workload
 from kschedx.model.cluster.mutations.mutation import containers_of
 from kschedx.model.cluster.views.cluster_view import ClusterView
 from kschedx.model.cluster.workloads.template_parts import TemplateChange, TemplatePart
@@ -103,7 +104,7 @@ class PutPartsBack(PodEdit, dict=True):
     def apply_to_pod(self, pod: Pod) -> Pod:
         return carry_over(pod, self.change.workload.template.spec, self._earlier.template.spec)
 
-    def apply_to_workload(self, workload: WorkloadT) -> WorkloadT:
+    def apply_to_workload[WorkloadT: Templated](self, workload: WorkloadT) -> WorkloadT:
         changed: Any = super().apply_to_workload(workload)
         if not self.change.has_all_fields:
             return cast("WorkloadT", changed)

@@ -10,7 +10,7 @@ from collections.abc import Iterator, Sequence
 from typing import Any, ClassVar, Final, Self
 
 from kschedx.advice.edits.corrections import CorrectValue
-from kschedx.advice.edits.edit import Cost, Edit, FixScope, Step, WorkloadT
+from kschedx.advice.edits.edit import Cost, Edit, FixScope, Step
 from kschedx.advice.edits.manual import ManualStep
 from kschedx.advice.edits.workloads import ScaleDown
 from kschedx.advice.kubectl.diffs import diff_of, source_row
@@ -23,7 +23,7 @@ from kschedx.model.api.pod import Pod, PodSpec, PodTemplate
 from kschedx.model.api.schema import Schema
 from kschedx.model.api.workloads.revision import Revision
 from kschedx.model.api.workloads.rollable import Rollable
-from kschedx.model.api.workloads.workload import Workload
+from kschedx.model.api.workloads.workload import Templated, Workload
 from kschedx.model.cluster.mutations.example import stored_workload
 from kschedx.model.cluster.views.cluster_view import ClusterView
 from kschedx.model.cluster.wording.names import name_owner, object_name
@@ -155,7 +155,7 @@ class UndoRollout(Edit):
     def rows(self, scope: FixScope) -> Iterator[Row]:
         return iter(self.git_rows)
 
-    def apply_to_workload(self, workload: WorkloadT) -> WorkloadT:
+    def apply_to_workload[WorkloadT: Templated](self, workload: WorkloadT) -> WorkloadT:
         return self.unread_fields.set_on(workload).with_template(self.template)
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
@@ -269,7 +269,7 @@ class UndoOtherRollout(UndoRollout):
         yield Row(Label.ASK, f"the owner of {name}")
         yield from self.git_rows
 
-    def apply_to_workload(self, workload: WorkloadT) -> WorkloadT:
+    def apply_to_workload[WorkloadT: Templated](self, workload: WorkloadT) -> WorkloadT:
         """Leave the troubled workload as it is. `other_workloads_to_roll_out` has the rollback."""
         return workload
 

@@ -9,7 +9,7 @@ documents the members that the classes override.
 from collections.abc import Iterator, Sequence
 from typing import ClassVar, Final, Self, cast
 
-from kschedx.advice.edits.edit import Cost, Edit, FixScope, KeyedEdit, Step, WorkloadT
+from kschedx.advice.edits.edit import Cost, Edit, FixScope, KeyedEdit, Step
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
 from kschedx.base.words import format_count, inflect, join_all, join_names
@@ -20,7 +20,7 @@ from kschedx.model.api.policy import ResourceQuota
 from kschedx.model.api.quantity import PODS, format_exact
 from kschedx.model.api.workloads.deployment import Deployment
 from kschedx.model.api.workloads.rollable import Rollable
-from kschedx.model.api.workloads.workload import Scalable, Workload
+from kschedx.model.api.workloads.workload import Scalable, Templated, Workload
 from kschedx.model.cluster.admission.quotas import counted_resource
 from kschedx.model.cluster.views.cluster_view import ClusterView
 from kschedx.model.cluster.wording.command_line import (
@@ -77,7 +77,7 @@ class SetStrategy(Edit):
             f"(maxSurge {self.max_surge}, maxUnavailable {self.max_unavailable})"
         )
 
-    def apply_to_workload(self, workload: WorkloadT) -> WorkloadT:
+    def apply_to_workload[WorkloadT: Templated](self, workload: WorkloadT) -> WorkloadT:
         assert isinstance(workload, Rollable)
         return workload.with_limits(self.max_surge, self.max_unavailable)
 
@@ -116,7 +116,7 @@ class SetPartition(Edit):
             f"first (partition {self.partition})"
         )
 
-    def apply_to_workload(self, workload: WorkloadT) -> WorkloadT:
+    def apply_to_workload[WorkloadT: Templated](self, workload: WorkloadT) -> WorkloadT:
         assert isinstance(workload, Rollable)
         return workload.with_partition(self.partition)
 
@@ -379,7 +379,7 @@ class ReduceReplicas(KeyedEdit, WorkloadEdit):
     def drawback(self) -> str:
         return f"leaves {inflect(self.after, 'no redundancy', 'less capacity and redundancy')}"
 
-    def apply_to_workload(self, workload: WorkloadT) -> WorkloadT:
+    def apply_to_workload[WorkloadT: Templated](self, workload: WorkloadT) -> WorkloadT:
         scalable: Workload = workload
         assert isinstance(scalable, Scalable)
         return cast("WorkloadT", scalable.with_replicas(self.after))

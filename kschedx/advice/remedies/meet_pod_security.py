@@ -10,13 +10,13 @@ from collections.abc import Iterator
 from typing import Any, ClassVar, Final, NamedTuple
 
 from kschedx.advice.edits.creation import LowerSecurityLevel, UnreadFieldEdit
-from kschedx.advice.edits.edit import Edit, FixScope, WorkloadT
+from kschedx.advice.edits.edit import Edit, FixScope
 from kschedx.advice.remedies.remedy import Remedy
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.model.api.core import Namespace
 from kschedx.model.api.json_patch import Operation
 from kschedx.model.api.meta import with_facts
-from kschedx.model.api.workloads.workload import Workload
+from kschedx.model.api.workloads.workload import Templated, Workload
 from kschedx.model.cluster.admission.pod_creation import CreationRefusal, SecurityRefusal
 from kschedx.model.snapshot.admission.admit import Admission
 from kschedx.model.snapshot.admission.pod_security import Traits
@@ -66,7 +66,7 @@ class CompleteSecurityContext(UnreadFieldEdit):
         if "root-unset" in self.rules:
             yield Row(Label.NOTE, "an image that runs as root also needs runAsUser")
 
-    def apply_to_workload(self, workload: WorkloadT) -> WorkloadT:
+    def apply_to_workload[WorkloadT: Templated](self, workload: WorkloadT) -> WorkloadT:
         remaining_traits = ((rule, place) for rule, place in self.traits if rule not in self.rules)
         return with_facts(
             super().apply_to_workload(workload), security_traits=frozenset(remaining_traits)

@@ -91,7 +91,7 @@ class PutFieldsBack(PodEdit):
         return PodEdit.for_workload(edit, item, stored)
 
 
-def put_culprits_back(investigation: "Investigation") -> PutPartsBack | None:
+def put_culprits_back(investigation: Investigation) -> PutPartsBack | None:
     """Return the edit that takes back the culprits of all obstacles, if the card needs one.
 
     A single obstacle has remedies of its own. It needs the edit only for a field that none of them
@@ -105,7 +105,7 @@ def put_culprits_back(investigation: "Investigation") -> PutPartsBack | None:
     return edit if is_of_volumes and not isinstance(edit.change.workload, Rollable) else None
 
 
-def put_later_culprits_back(investigation: "Investigation") -> PutPartsBack | None:
+def put_later_culprits_back(investigation: Investigation) -> PutPartsBack | None:
     """Return the edit for the later obstacles, if only the first is not the template's fault."""
     obstacles = investigation.obstacles
     return (
@@ -116,7 +116,7 @@ def put_later_culprits_back(investigation: "Investigation") -> PutPartsBack | No
 
 
 def _put_back(
-    obstacles: Sequence[PodObstacle], investigation: "Investigation"
+    obstacles: Sequence[PodObstacle], investigation: Investigation
 ) -> PutPartsBack | None:
     """Return the edit against these obstacles, unless the pods need more than it would leave."""
     if not (obstacles and obstacles[0].blamed_template_parts):
@@ -125,7 +125,7 @@ def _put_back(
     return None if edit is None or leaves_too_little(edit, investigation.evidence) else edit
 
 
-def leaves_too_little(edit: PutPartsBack, evidence: "Evidence") -> bool:
+def leaves_too_little(edit: PutPartsBack, evidence: Evidence) -> bool:
     """Return whether the pods have needed more than a request that the edit puts back."""
     item = edit.change.workload
     earlier = edit.change.workload_without(edit.parts).template.spec

@@ -7,7 +7,7 @@ requests 10Gi in `volumeClaimTemplates`.
 from collections.abc import Iterator
 from typing import ClassVar, Final
 
-from kschedx.advice.edits.edit import Cost, Edit, Step, WorkloadT
+from kschedx.advice.edits.edit import Cost, Edit, Step
 from kschedx.advice.remedies.raise_quota import count_pods_needing_quota
 from kschedx.advice.remedies.remedy import Remedy
 from kschedx.advice.remedy_kinds import RemedyKind
@@ -16,7 +16,7 @@ from kschedx.model.api.pod import Pod
 from kschedx.model.api.policy import ResourceQuota
 from kschedx.model.api.quantity import unbounded_amount
 from kschedx.model.api.workloads.statefulset import StatefulSet
-from kschedx.model.api.workloads.workload import Workload
+from kschedx.model.api.workloads.workload import Templated, Workload
 from kschedx.model.cluster.admission.pod_creation import CreationRefusal
 from kschedx.model.cluster.admission.quotas import QuotaRefusal, counted_resource
 from kschedx.model.cluster.views.cluster_view import ClusterView
@@ -39,7 +39,7 @@ class ShrinkClaimTemplate(Edit):
     def message(self) -> str:
         return f"request only {self.amount} in volumeClaimTemplates"
 
-    def apply_to_workload(self, workload: WorkloadT) -> WorkloadT:
+    def apply_to_workload[WorkloadT: Templated](self, workload: WorkloadT) -> WorkloadT:
         assert isinstance(workload, StatefulSet)
         (claim,) = workload.claim_templates
         resources = replace(claim.spec.resources, requests={"storage": self.amount})

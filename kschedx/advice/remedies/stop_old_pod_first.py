@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import TYPE_CHECKING, ClassVar, Final
 
-from kschedx.advice.edits.edit import Cost, Edit, FixScope, Step, WorkloadT
+from kschedx.advice.edits.edit import Cost, Edit, FixScope, Step
 from kschedx.advice.edits.workloads import SetStrategy
 from kschedx.advice.remedies.remedy import Remedy
 from kschedx.advice.remedy_kinds import RemedyKind
@@ -21,7 +21,7 @@ from kschedx.model.api.json_patch import apply_patch
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.api.workloads.strategy import StrategyChange
-from kschedx.model.api.workloads.workload import Workload
+from kschedx.model.api.workloads.workload import Templated, Workload
 from kschedx.model.cluster.views.cluster_view import ClusterView
 from kschedx.model.cluster.wording.references import ObjectIdentity
 
@@ -53,7 +53,7 @@ class ChangeStrategy(Edit):
     def drawbacks(self, pod: Pod) -> Iterator[str]:
         return iter(self.change.drawbacks)
 
-    def apply_to_workload(self, workload: WorkloadT) -> WorkloadT:
+    def apply_to_workload[WorkloadT: Templated](self, workload: WorkloadT) -> WorkloadT:
         return apply_patch(workload, self.change.patch)
 
     def for_workload(self, item: Workload, stored: Workload | None) -> Edit | None:

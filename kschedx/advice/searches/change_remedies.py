@@ -11,7 +11,7 @@ proposed.
 """
 
 from collections.abc import Iterable, Iterator, Sequence
-from functools import partial
+from functools import cached_property, partial
 from itertools import chain, islice
 from typing import Final
 
@@ -46,7 +46,7 @@ from kschedx.advice.trials.request_limits import highest_request_rows
 from kschedx.advice.trials.review import Review
 from kschedx.advice.trials.risk_of_change import changed_nodes
 from kschedx.advice.trials.search import ProposedEdits, SearchLimits, Solver, search
-from kschedx.base.record import cached_property, replace
+from kschedx.base.record import replace
 from kschedx.base.work import Allowance, SearchKind
 from kschedx.changes.scenarios.rollout.report import FailedEdits
 from kschedx.changes.verdicts.risk import RiskCode

@@ -6,6 +6,7 @@ the fix is to call `check` differently.
 """
 
 from collections.abc import Iterator, Sequence
+from functools import cached_property
 from typing import Final
 
 from kschedx.advice.edits.manual import ManualStep, reading_step
@@ -17,7 +18,7 @@ from kschedx.advice.searches.corrected import SearchWithCorrections
 from kschedx.advice.trials.fix_rule import NO_PLACE
 from kschedx.advice.trials.places import MAX_SHOWN
 from kschedx.advice.trials.review import Review
-from kschedx.base.record import cached_property, replace
+from kschedx.base.record import replace
 from kschedx.base.words import inflect
 from kschedx.model.cluster.wording.command_line import (
     CommandLine,

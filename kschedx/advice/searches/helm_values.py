@@ -13,6 +13,7 @@ from __future__ import annotations
 
 import shlex
 from collections.abc import Iterator, Mapping, Sequence
+from functools import cached_property
 from typing import Any, Final
 
 from kschedx.advice.edits.availability import KeepReplicas
@@ -41,7 +42,7 @@ from kschedx.advice.searches.wrappers import WrappedContext, WrappedSearch
 from kschedx.advice.trials.places import MAX_SHOWN
 from kschedx.advice.trials.review import Review
 from kschedx.base.credentials import without_credentials
-from kschedx.base.record import Record, cached_property, field, replace
+from kschedx.base.record import Record, field, replace
 from kschedx.base.words import join_few_names
 from kschedx.base.work import Allowance, SearchKind, Units, charge_work, stop_if_out_of_work
 from kschedx.changes.deploy.helm.commands import RenderingPhase

@@ -7,7 +7,7 @@ in the manifests.
 """
 
 from collections.abc import Sequence
-from functools import partial
+from functools import cached_property, partial
 
 from kschedx.advice.deliver import deliver
 from kschedx.advice.edits.deletions import RecreatePods
@@ -33,7 +33,7 @@ from kschedx.advice.wording.joint_fixes import (
     with_steps_of_parts,
     with_words_of_parts,
 )
-from kschedx.base.record import cached_property, replace
+from kschedx.base.record import replace
 from kschedx.base.words import format_count, inflect, join_few_names
 from kschedx.base.work import Allowance, SearchKind
 from kschedx.changes.deploy.manifests.simulated import SimulatedApply

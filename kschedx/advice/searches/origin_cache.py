@@ -8,11 +8,12 @@ results are computed once, when they are first needed.
 from __future__ import annotations
 
 from collections.abc import Mapping
+from functools import cached_property
 from typing import TYPE_CHECKING, Any
 
 from kschedx.advice.fix import Fix
 from kschedx.advice.remedies.corrections.refused_fields import workarounds_in
-from kschedx.base.record import Record, cached_property, field
+from kschedx.base.record import Record, field
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.replay.apiserver.write import manifests_in
 

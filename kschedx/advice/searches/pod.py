@@ -11,6 +11,7 @@ the pod is stuck with an earlier template, and `deadlock` if its rollout's old p
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from functools import cached_property
 from typing import Final, cast
 
 from kschedx.advice.edits.deletions import DeletePods
@@ -38,7 +39,7 @@ from kschedx.advice.trials.in_cluster import InCluster
 from kschedx.advice.trials.outcomes import OutcomeSimulator, shared_outcomes
 from kschedx.advice.trials.review import Review
 from kschedx.advice.wording.fixes import describe_fix, scope_for
-from kschedx.base.record import cached_property, replace
+from kschedx.base.record import replace
 from kschedx.base.words import join_names
 from kschedx.diagnosis.diagnoses.diagnosis import Diagnosis
 from kschedx.diagnosis.evidence import Evidence

@@ -9,6 +9,7 @@ shows that it does not solve the whole problem.
 """
 
 from collections.abc import Iterable
+from functools import cached_property
 from typing import Final
 
 from kschedx.advice.edits.edit import Edit, Edits, PodEdit, are_supported
@@ -24,7 +25,7 @@ from kschedx.advice.trials.outcomes import OutcomeSimulator
 from kschedx.advice.trials.remedy_search import Proposal, RemedySearch, add_to_fixes
 from kschedx.advice.trials.review import Review
 from kschedx.advice.trials.search import ProposedEdits
-from kschedx.base.record import cached_property, replace
+from kschedx.base.record import replace
 from kschedx.model.cluster.mutations.addition import changes_additions
 from kschedx.model.cluster.views.cluster_view import ClusterView
 from kschedx.replay.autoscalers.autoscaler import Autoscaler

@@ -12,7 +12,7 @@ room.
 """
 
 from collections.abc import Callable, Iterator, Sequence
-from functools import partial
+from functools import cached_property, partial
 from itertools import islice
 from typing import Final, Self
 
@@ -51,7 +51,7 @@ from kschedx.advice.trials.places import MAX_SHOWN
 from kschedx.advice.trials.review import Review
 from kschedx.advice.trials.search import ProposedEdits
 from kschedx.advice.wording.fixes import scope_for
-from kschedx.base.record import cached_property, field, replace
+from kschedx.base.record import field, replace
 from kschedx.base.work import Allowance, SearchKind
 from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.verdicts.origin import NEXT_ROLLOUT, RiskOrigin

@@ -7,6 +7,7 @@ be fast, so a large cluster gets no simulation.
 """
 
 from collections.abc import Iterator, Sequence
+from functools import cached_property
 from itertools import islice
 from typing import Final
 
@@ -24,7 +25,7 @@ from kschedx.advice.trials.in_cluster import InCluster
 from kschedx.advice.trials.outcomes import OutcomeSimulator
 from kschedx.advice.trials.review import Review
 from kschedx.advice.wording.fixes import scope_for
-from kschedx.base.record import cached_property, replace
+from kschedx.base.record import replace
 from kschedx.base.words import format_count
 from kschedx.base.work import MAX_EXTRA_WORK
 from kschedx.model.api.pod import Pod

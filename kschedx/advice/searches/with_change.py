@@ -13,6 +13,7 @@ parts if other workloads with the same cause get the same edits.
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
+from functools import cached_property
 from itertools import takewhile
 from typing import Any, Final, cast
 
@@ -52,7 +53,7 @@ from kschedx.advice.trials.next_drain import repeat_drain
 from kschedx.advice.trials.next_rollout import repeat_rollout
 from kschedx.advice.wording.fixes import describe_fix, scope_for
 from kschedx.advice.wording.joint_fixes import with_steps_of_parts
-from kschedx.base.record import cached_property, replace
+from kschedx.base.record import replace
 from kschedx.base.words import join_names
 from kschedx.changes.detection.runs import as_script_run
 from kschedx.changes.scenarios.drain.damage import long_grace_period_rows

@@ -7,6 +7,7 @@ This module replaces them with simulated fixes where it can, such as a higher qu
 """
 
 from collections.abc import Callable, Sequence
+from functools import cached_property
 
 from kschedx.advice.edits.rollback import UndoRollout
 from kschedx.advice.fix import Fix
@@ -19,7 +20,7 @@ from kschedx.advice.trials.in_cluster import InCluster
 from kschedx.advice.trials.outcomes import OutcomeSimulator
 from kschedx.advice.trials.review import Review
 from kschedx.advice.wording.fixes import scope_for
-from kschedx.base.record import cached_property, replace
+from kschedx.base.record import replace
 from kschedx.diagnosis.diagnoses.workloads.daemons import SelectsNoNode
 from kschedx.diagnosis.diagnoses.workloads.dead_nodes import HeldByDeadNode
 from kschedx.diagnosis.diagnoses.workloads.refusals import Refused

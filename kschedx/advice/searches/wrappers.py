@@ -1,11 +1,12 @@
 """Base classes for a search or a context that changes only one thing about another."""
 
+from functools import cached_property
+
 from kschedx.advice.fix import Fix, FixContext
 from kschedx.advice.fixes import Fixes
 from kschedx.advice.pipeline import FixSearch
 from kschedx.advice.problem import Problem
 from kschedx.advice.repetition import Repetition
-from kschedx.base.record import cached_property
 
 
 class WrappedSearch(FixSearch):

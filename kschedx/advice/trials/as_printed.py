@@ -10,6 +10,7 @@ trial of the edits stands.
 from __future__ import annotations
 
 from collections.abc import Sequence
+from functools import cached_property
 from itertools import dropwhile
 from typing import Final, Self, cast
 
@@ -19,7 +20,7 @@ from kschedx.advice.edits.added_nodes import AddNode
 from kschedx.advice.edits.edit import Edits, Step, apply_all
 from kschedx.advice.edits.moves import held_pods, moved_pods
 from kschedx.base.errors import KschedxError
-from kschedx.base.record import Record, cached_property, replace
+from kschedx.base.record import Record, replace
 from kschedx.base.work import stop_if_out_of_work
 from kschedx.changes.deploy.shell.reading import read_script
 from kschedx.changes.deploy.simulated import ScriptRun, SimulatedScript

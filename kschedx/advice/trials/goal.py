@@ -7,15 +7,14 @@ Kubernetes leaves the order of many events open, so edits have to work in more t
 
 In a simulation, `world` is the cluster at the end, and `world.target_workloads` are the workloads
 that the change writes. The risk NO_RESTART means that a workload's next pod would fail, such as the
-replacement of a deleted pod.
-
-`goal.rollout` is set only if the risk is a stuck rollout, and `goal.drain` only if it is a stuck
-drain. Proposed edits with a `scenario` bring their own, already edited change.
+replacement of a deleted pod. `goal.rollout` is set only for a stuck rollout, and `goal.drain` only
+for a stuck drain. Proposed edits with a `scenario` bring their own, already edited change.
 """
 
 from __future__ import annotations
 
 from collections.abc import Sequence
+from functools import cached_property
 
 from kschedx.advice.edits.cloud_pools import remedy_kind_in_cluster
 from kschedx.advice.edits.edit import Edits
@@ -36,7 +35,7 @@ from kschedx.advice.trials.places import MAX_SHOWN
 from kschedx.advice.trials.risk_of_change import RiskOfChange
 from kschedx.advice.trials.risk_problem import problem_of_risk
 from kschedx.advice.trials.search import ProposedEdits
-from kschedx.base.record import Record, cached_property, field, replace
+from kschedx.base.record import Record, field, replace
 from kschedx.base.work import Allowance, SearchKind, extra_work_limit
 from kschedx.changes.detection.detectors.availability import preemptors_of, workload_risks
 from kschedx.changes.detection.detectors.stuck import stuck_workload_risk

@@ -220,7 +220,7 @@ class OutcomeSimulator:
         return None
 
     def _outcome_of_commands(
-        self, run: "CommandsRun", edits: Edits, pod: Pod, of_edits: Outcome
+        self, run: CommandsRun, edits: Edits, pod: Pod, of_edits: Outcome
     ) -> Outcome | None:
         """Return how far the workload gets in the run; None if `of_edits` knows more about that."""
         experiment = self._experiment(edits, pod)

@@ -9,11 +9,12 @@ at the end, and `world.target_workloads` are the workloads that the change write
 from __future__ import annotations
 
 from collections.abc import Sequence
+from functools import cached_property
 from itertools import chain
 from typing import TYPE_CHECKING, Final
 
 from kschedx.advice.edits.edit import Edit
-from kschedx.base.record import Record, cached_property
+from kschedx.base.record import Record
 from kschedx.changes.detection.result import AssessmentOptions
 from kschedx.changes.detection.runs import as_script_run, drain_in
 from kschedx.changes.scenarios.drain.variants import Blockers

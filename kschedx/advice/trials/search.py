@@ -13,7 +13,7 @@ from __future__ import annotations
 
 import math
 from collections.abc import Iterable, Sequence
-from typing import TYPE_CHECKING, Any, Final, Generic, TypeVar
+from typing import TYPE_CHECKING, Any, Final
 
 from kschedx.advice.edits.added_nodes import AddNode
 from kschedx.advice.edits.corrections import CorrectNodeLabel
@@ -60,10 +60,7 @@ class ProposedEdits(Record):
     """Whether to leave out the other workloads that have the same cause."""
 
 
-T = TypeVar("T", bound=ProposedEdits)
-
-
-class Solver(Generic[T]):
+class Solver[T: ProposedEdits]:
     """The base class of the solvers, such as that for a Pending pod. It serves one search."""
 
     def proposals(self) -> Iterable[T]:
@@ -108,7 +105,7 @@ class SearchLimits(Record):
     """
 
 
-def search(
+def search[T: ProposedEdits](
     solver: Solver[T], limits: SearchLimits, review: Review, known: Sequence[Fix] = ()
 ) -> list[Fix]:
     """Test the solver's proposals in order, and return the fixes that work, the harmful ones last.
@@ -159,7 +156,7 @@ def search(
     return [*fixes[len(known) :], *vetoed_fixes]
 
 
-def _test_proposal(
+def _test_proposal[T: ProposedEdits](
     solver: Solver[T], proposed: T, limits: SearchLimits, fixes: Sequence[Fix], review: Review
 ) -> Fix | FixRule:
     """Test a proposal and its extensions. Return the fix that works, or the rule against it."""

@@ -9,11 +9,11 @@ from which rendering starts, and the "base" is the version before the change.
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from functools import partial
+from functools import cached_property, partial
 
 from kschedx.answers.manifests.check_result import CheckedApply, CheckNotes, CheckResult, distinct
 from kschedx.answers.manifests.finding_places import FindingPlaces
-from kschedx.base.record import Record, cached_property, replace
+from kschedx.base.record import Record, replace
 from kschedx.base.words import OnProgress, inflect, join_all, join_names, no_progress
 from kschedx.changes.deploy.manifests.plan import ManifestChange
 from kschedx.changes.verdicts.risk import Verdict

@@ -8,7 +8,6 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
 from itertools import chain
-from typing import TypeVar
 
 from kschedx.base.record import Record, replace
 from kschedx.base.work import SearchKind
@@ -19,8 +18,6 @@ from kschedx.findings.rules import with_verdict_of_warning
 from kschedx.findings.settings import CheckSettings
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.output.reports.check import CheckReport, Coverage
-
-T = TypeVar("T")
 
 
 class CheckedApply(Record):
@@ -154,6 +151,6 @@ def worst_outcome(outcomes: Iterable[CheckOutcome]) -> CheckOutcome:
     return min(outcomes, key=list(CheckOutcome).index, default=CheckOutcome.PASSES)
 
 
-def distinct(of_clusters: Iterable[Iterable[T]]) -> tuple[T, ...]:
+def distinct[T](of_clusters: Iterable[Iterable[T]]) -> tuple[T, ...]:
     """Return the values of all clusters, in order and without duplicates."""
     return tuple(dict.fromkeys(chain.from_iterable(of_clusters)))

@@ -6,6 +6,7 @@ orders are simulated, and the report describes the worst one.
 """
 
 from collections.abc import Iterable, Iterator, Sequence
+from functools import cached_property
 
 from kschedx.advice.edits.drains import not_cordoned
 from kschedx.advice.remedies.drains.manual import stuck_drain_check
@@ -18,7 +19,7 @@ from kschedx.answers.question.setup import Setup, control_plane_of
 from kschedx.answers.question.targets import find_node
 from kschedx.answers.rollouts.upgrade import describe_timing
 from kschedx.base.errors import KschedxError
-from kschedx.base.record import Record, cached_property, field
+from kschedx.base.record import Record, field
 from kschedx.base.words import OnProgress, format_count, join_names, no_progress
 from kschedx.changes.detection.assess import assess
 from kschedx.changes.detection.card import card_rows_with_grace_periods

@@ -8,8 +8,8 @@ cases, and the worst that any of them does to each workload.
 import itertools
 from collections import Counter
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from functools import partial
-from typing import Final, TypeVar
+from functools import cached_property, partial
+from typing import Final
 
 from kschedx.answers.nodes.drain import DrainPlan
 from kschedx.answers.nodes.failure import FailurePlan, failure_of_nodes
@@ -27,7 +27,7 @@ from kschedx.answers.question.needed_configs import look_up_for_workloads, workl
 from kschedx.answers.question.setup import Setup, control_plane_of
 from kschedx.base.errors import KschedxError
 from kschedx.base.parallel import ParallelMap, map_sequentially
-from kschedx.base.record import Record, cached_property, replace
+from kschedx.base.record import Record, replace
 from kschedx.base.similar import closest_names, did_you_mean
 from kschedx.base.words import OnProgress, no_progress
 from kschedx.changes.scenarios.drain.maintenance import Maintenance
@@ -41,8 +41,6 @@ from kschedx.output.reports.settled import OnSettled, Settled, ignore_unfinished
 from kschedx.output.reports.what_if import FragileWorkload, NodeCase, NodeCaseList
 from kschedx.replay.simulate.control_plane import ControlPlane
 from kschedx.replay.simulate.effect import worst_per_workload
-
-T = TypeVar("T")
 
 EACH_NODE: Final = "node"
 """The value of --each that takes one node at a time, and not the values of a label."""
@@ -173,7 +171,7 @@ class CaseRunner(Record, dict=True):
             simulate(remaining)
         return [results[case.key] for case in cases]
 
-    def _map_cases(
+    def _map_cases[T](
         self, work: Callable[[Case], T], cases: Sequence[Case], progress_label: str
     ) -> list[T]:
         """Return `work(case)` for each case, using several processes if the cluster is large."""

@@ -7,12 +7,13 @@ incident is about unhealthy nodes, a broken component, or a full node pool.
 """
 
 from collections.abc import Hashable, Iterable, Iterator, Sequence
+from functools import cached_property
 from typing import Final, NamedTuple
 
 from kschedx.advice.fix import Fix
 from kschedx.advice.pipeline import single_manual_fix
 from kschedx.advice.remedy_kinds import RemedyKind
-from kschedx.base.record import Record, cached_property, replace
+from kschedx.base.record import Record, replace
 from kschedx.base.words import format_all_nodes, format_count, inflect, join_few_names
 from kschedx.model.api.event import Event
 from kschedx.model.api.node import Node

@@ -9,6 +9,7 @@ day or more comes last. A "service" here is a workload that should always run, u
 from collections import Counter
 from collections.abc import Iterable
 from contextlib import suppress
+from functools import cached_property
 from typing import Final, NamedTuple
 
 from kschedx.answers.overview.incidents import with_incidents
@@ -17,7 +18,7 @@ from kschedx.answers.pending.replay import AllReplays
 from kschedx.answers.pending.why_parts import AllPods, WhyParts
 from kschedx.answers.question.targets import find_target
 from kschedx.base.errors import KschedxError
-from kschedx.base.record import cached_property, replace
+from kschedx.base.record import replace
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.clock import age_of

@@ -11,6 +11,7 @@ no node.
 from __future__ import annotations
 
 from collections.abc import Hashable, Iterable, Sequence
+from functools import cached_property
 from typing import Final
 
 from kschedx.advice.fixes import Fixes
@@ -20,7 +21,7 @@ from kschedx.answers.pending.why_parts import KueueAnswer
 from kschedx.answers.question.resource_pods import ResourcePods
 from kschedx.answers.question.targets import find_object_by_name, kind_named_in_target
 from kschedx.base.errors import KschedxError
-from kschedx.base.record import cached_property, replace
+from kschedx.base.record import replace
 from kschedx.base.words import inflect, join_names
 from kschedx.diagnosis.kueue import clauses
 from kschedx.diagnosis.kueue.clauses import workloads_read

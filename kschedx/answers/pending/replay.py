@@ -10,8 +10,9 @@ from __future__ import annotations
 
 import itertools
 from collections.abc import Callable, Iterable, Sequence
+from functools import cached_property
 from itertools import islice
-from typing import TYPE_CHECKING, Final, TypeVar
+from typing import TYPE_CHECKING, Final
 
 from kschedx.advice.fixes import Fixes
 from kschedx.advice.pipeline import advise
@@ -24,7 +25,7 @@ from kschedx.answers.pending.explanation_parts import PodFixes
 from kschedx.answers.pending.unknown_fields import drop_unproven_results
 from kschedx.answers.question.setup import Setup, control_plane
 from kschedx.base.parallel import ParallelMap, split_into_parts
-from kschedx.base.record import cached_property, replace
+from kschedx.base.record import replace
 from kschedx.base.words import OnProgress, no_progress
 from kschedx.diagnosis.evidence import Evidence, Subject, workload_evidence
 from kschedx.diagnosis.forecasts.waiting import WaitingSimulations
@@ -281,8 +282,6 @@ class AllReplays:
         return ", ".join(names or [self.setup.scheduler.name])
 
 
-T = TypeVar("T")
-
 _MIN_PODS_FOR_PARALLEL: Final = 20
 """The work is done in parallel if there are at least this many distinct pods."""
 
@@ -298,7 +297,7 @@ def pods_in(snapshot: Snapshot, namespace: str | None) -> tuple[str | None, list
     return namespace, [pod for pod in pods if namespace in (None, pod.namespace)]
 
 
-def map_pending(
+def map_pending[T](
     replays: AllReplays, pods: Iterable[Pod], work: Callable[[Replay, Pod], T], spread: ParallelMap
 ) -> list[tuple[Pod, T]]:
     """Return (pod, result of `work`) for each of the given pods that is Pending.

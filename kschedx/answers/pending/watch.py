@@ -170,7 +170,7 @@ def _age_in_seconds(pod: Pod, now: datetime) -> int:
     try:
         created = datetime.fromisoformat(pod.metadata.creation_timestamp or "")
         return max(0, int((now - created).total_seconds()))
-    except (ValueError, TypeError):
+    except ValueError, TypeError:
         return 0
 
 

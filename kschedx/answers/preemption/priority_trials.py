@@ -6,13 +6,14 @@ passed around as a `RaisePriority`, the edit that would give it to the pod.
 """
 
 from collections.abc import Iterator, Sequence
+from functools import cached_property
 from typing import Final
 
 from kschedx.advice.edits.priority import RaisePriority, priority_edit
 from kschedx.advice.trials.outcomes import OutcomeSimulator
 from kschedx.answers.pending.replay import Replay
 from kschedx.answers.question.setup import Setup
-from kschedx.base.record import Record, cached_property
+from kschedx.base.record import Record
 from kschedx.diagnosis.forecasts.deletions import preempted_affinity_partners
 from kschedx.diagnosis.forecasts.higher_priority import (
     MAX_USER_PRIORITY,

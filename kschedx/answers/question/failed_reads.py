@@ -32,7 +32,7 @@ _WAITING_KINDS: Final = frozenset(
 """The kinds whose objects can be blocked although no pod is Pending."""
 
 
-def _require_reads_for_change(snapshot: Snapshot, assessment: "Assessment") -> None:
+def _require_reads_for_change(snapshot: Snapshot, assessment: Assessment) -> None:
     """Raise KschedxError if a failed list may hide a risk that `assessment` lacks.
 
     An unread kind that could show a risk is a doubt, so an OK stands. So does a verdict that stops
@@ -49,7 +49,7 @@ def _require_reads_for_change(snapshot: Snapshot, assessment: "Assessment") -> N
         _refuse(snapshot, lambda kind: _is_built_in(kind) or kind in owners)
 
 
-def require_reads_for_report(snapshot: Snapshot, report: "SimulationReport | RolloutList") -> None:
+def require_reads_for_report(snapshot: Snapshot, report: SimulationReport | RolloutList) -> None:
     """Raise KschedxError if a failed list may hide a risk that a simulation has not found."""
     if not snapshot.failed_reads:
         return
@@ -60,7 +60,7 @@ def require_reads_for_report(snapshot: Snapshot, report: "SimulationReport | Rol
     _require_reads_for_change(snapshot, report.assessment)
 
 
-def require_reads_for_findings(snapshot: Snapshot, findings: "Sequence[Finding]") -> None:
+def require_reads_for_findings(snapshot: Snapshot, findings: Sequence[Finding]) -> None:
     """Raise KschedxError if a failed list may hide a risk that `check` has not found.
 
     Pass all findings, before a base, a baseline or the settings have removed any.

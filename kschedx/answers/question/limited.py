@@ -7,7 +7,7 @@ here sets up that limit for a function that computes a command's report.
 
 from collections.abc import Callable
 from functools import wraps
-from typing import Concatenate, ParamSpec, TypeVar
+from typing import Concatenate
 
 from kschedx.base.record import Record, replace
 from kschedx.base.work import WorkLimit, has_limit
@@ -15,12 +15,8 @@ from kschedx.model.api.node import Node
 from kschedx.model.api.pod import Pod
 from kschedx.model.snapshot.snapshot import Snapshot
 
-P = ParamSpec("P")
-R = TypeVar("R", bound=Record | None)
-"""A record with the field `cut_short`: a report, or the result from which one is built."""
 
-
-def with_work_limit(
+def with_work_limit[**P, R: Record | None](
     answer: Callable[Concatenate[Snapshot, P], R],
 ) -> Callable[Concatenate[Snapshot, P], R]:
     """Decorate a function that computes a report, so that its searches share one work limit.

@@ -11,7 +11,7 @@ object is gone. An answer that lists many changes asks once for all of them, bef
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable, Iterator
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING
 
 from kschedx.answers.question.setup import Setup
 from kschedx.base.record import Record, replace
@@ -43,7 +43,6 @@ from kschedx.replay.apiserver.write import Write
 if TYPE_CHECKING:
     from kschedx.changes.deploy.manifests.simulated import SimulatedApply
 
-T = TypeVar("T")
 Template = tuple[Object, Object | None]
 """The object that has the references of new pods, and its workload before the change, if any."""
 
@@ -96,7 +95,7 @@ def look_up_for_workloads(
     return look_up(NeededConfigs.of(templates, snapshot), snapshot, setup)
 
 
-def simulate_with_needed_configs(
+def simulate_with_needed_configs[T](
     simulate: Callable[[Snapshot], T],
     needs_of: Callable[[T], NeededConfigs],
     snapshot: Snapshot,

@@ -7,7 +7,7 @@ docstring says otherwise, `namespace` is the value of -n, or None without that o
 """
 
 from collections.abc import Collection, Iterable, Sequence
-from typing import Final, TypeVar
+from typing import Final
 
 from kschedx.base.errors import KschedxError, UsageError
 from kschedx.base.similar import closest_names, did_you_mean
@@ -49,8 +49,6 @@ _FETCH_COMMAND: Final = "kubectl get pods,nodes -A -o json > FILE"
 GROUP_KINDS: Final = (POD_GROUP, QUEUE, VOLCANO_JOB)
 """The kinds of Volcano that the `why` command explains as a whole, not pod by pod."""
 _TARGET_KINDS: Final = (Pod, *WORKLOADS, *GROUP_KINDS)
-
-Item = TypeVar("Item", bound=Object)
 
 
 def find_target(
@@ -453,7 +451,7 @@ def find_object_by_name(
     raise KschedxError("no-such-workload", f"no {noun} {place}{name}", hint=hint)
 
 
-def _only_match(matches: Sequence[Item], code: str, noun: str) -> Item:
+def _only_match[Item: Object](matches: Sequence[Item], code: str, noun: str) -> Item:
     """Return the single match. If there are several, raise KschedxError with this code."""
     first = matches[0]
     if len(matches) > 1:

@@ -9,6 +9,7 @@ with a full "report", which tries all the orders that `simulate-upgrade` tries.
 """
 
 from collections.abc import Callable, Iterable, Iterator
+from functools import cached_property
 from typing import Final
 
 from kschedx.answers.question.limited import with_work_limit
@@ -24,7 +25,7 @@ from kschedx.answers.rollouts.upgrade import (
 )
 from kschedx.answers.rollouts.upgrade_target import find_workload
 from kschedx.base.errors import KschedxError
-from kschedx.base.record import Record, cached_property, replace
+from kschedx.base.record import Record, replace
 from kschedx.base.words import OnProgress, format_count, no_progress
 from kschedx.changes.scenarios.rollout.change import container_of, with_container, with_replicas
 from kschedx.changes.scenarios.rollout.report import RolloutOutcome

@@ -6,7 +6,6 @@ the reason.
 """
 
 from collections.abc import Callable, Mapping
-from typing import TypeAlias
 
 from kschedx.base.words import as_sentence
 from kschedx.changes.scenarios.rollout.report import RolloutOutcome
@@ -15,9 +14,7 @@ from kschedx.changes.verdicts.assessment import Assessment
 from kschedx.changes.verdicts.risk import Verdict
 from kschedx.model.cluster.wording.references import ObjectName
 
-FindUncertain: TypeAlias = Callable[
-    [Mapping[ObjectName, RolloutOutcome]], Mapping[ObjectName, Summary]
-]
+type FindUncertain = Callable[[Mapping[ObjectName, RolloutOutcome]], Mapping[ObjectName, Summary]]
 """A function that gets each workload's simulated outcome, and says why some are uncertain."""
 
 

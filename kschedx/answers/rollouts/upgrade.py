@@ -9,6 +9,7 @@ scheduler and its caches.
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
+from functools import cached_property
 from typing import Self
 
 from kschedx.advice.kubectl import checks
@@ -27,7 +28,7 @@ from kschedx.answers.rollouts.uncertain_outcome import (
 )
 from kschedx.base.errors import KschedxError
 from kschedx.base.parallel import ParallelMap, map_sequentially
-from kschedx.base.record import Record, cached_property, field, replace
+from kschedx.base.record import Record, field, replace
 from kschedx.changes.detection.assess import assess
 from kschedx.changes.detection.card import card_rows_with_grace_periods
 from kschedx.changes.detection.if_harmless import answer_outlook

@@ -11,9 +11,10 @@ group.
 """
 
 from collections.abc import Iterator, Sequence
+from functools import cached_property
 from typing import Any, Final
 
-from kschedx.base.record import Record, cached_property, replace
+from kschedx.base.record import Record, replace
 from kschedx.base.words import join_few_names
 from kschedx.changes.deploy.kind_roles import KindRole, role_of_write
 from kschedx.changes.deploy.treatments import Treatment, treatment_at

@@ -100,7 +100,7 @@ class Command(Record, kw_only=True):
             in_namespace = named.in_namespace(self.selection.namespace_of(named, default))
             yield in_namespace.object_name.deciding_namespace
 
-    def parts(self, progress: ScriptProgress) -> Iterator["Command"]:
+    def parts(self, progress: ScriptProgress) -> Iterator[Command]:
         """Yield the steps of the command, such as the hooks, writes and waits of `helm upgrade`.
 
         The caller carries out each step before it asks for the next.

@@ -29,7 +29,7 @@ def only_widens_node_pool(write: Write) -> bool:
         if resource not in old.spec.limits or to_milli(limit) < to_milli(old.spec.limits[resource]):
             return False
     return len(old.requirements) == len(new.requirements) and all(
-        map(_allows_as_much, new.requirements, old.requirements)
+        map(_allows_as_much, new.requirements, old.requirements, strict=False)
     )
 
 

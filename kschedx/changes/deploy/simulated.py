@@ -9,11 +9,11 @@ like an ordinary `Rollout` and `Maintenance`, but run the whole script whenever 
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
-from functools import partial
+from functools import cached_property, partial
 from operator import attrgetter
 from typing import Any, Final, Self
 
-from kschedx.base.record import Record, cached_property, replace
+from kschedx.base.record import Record, replace
 from kschedx.changes.deploy.commands import (
     Command,
     CommandRunner,

@@ -10,9 +10,10 @@ although no container declares it.
 """
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence, Set
+from functools import cached_property
 from typing import Final, NamedTuple
 
-from kschedx.base.record import Record, cached_property, replace
+from kschedx.base.record import Record, replace
 from kschedx.changes.deploy.target import Target
 from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.verdicts.risk import Risk, RiskCode

@@ -74,7 +74,7 @@ class _Requirement(NamedTuple):
         listed = f" ({', '.join(values)})" if values else ""
         return f"{self.key} {self.operator}{listed}"
 
-    def follows_from(self, term: Iterable["_Requirement"]) -> bool:
+    def follows_from(self, term: Iterable[_Requirement]) -> bool:
         """Return whether each node that meets all of `term` meets this requirement too."""
         allows_linux = (self.key, self.operator) == (OS_LABEL, IN) and "linux" in self.values
         if allows_linux and all(other.key != OS_LABEL for other in term):

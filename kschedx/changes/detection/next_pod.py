@@ -7,9 +7,10 @@ simulation. Its subclasses test the replacement of a running pod, and the next J
 """
 
 from collections.abc import Collection
+from functools import cached_property
 from typing import Final
 
-from kschedx.base.record import Record, cached_property, replace
+from kschedx.base.record import Record, replace
 from kschedx.base.work import Units, charge_work
 from kschedx.changes.scenarios.pending_pod import pending_summary, with_autoscaler
 from kschedx.changes.scenarios.summary import Summary

@@ -9,9 +9,10 @@ A `World` is the state of the simulated cluster, and a `LivePod` is a pod in it.
 """
 
 from collections.abc import Collection, Hashable, Iterator, Mapping, Sequence
+from functools import cached_property
 from typing import Final, NamedTuple
 
-from kschedx.base.record import Record, cached_property, replace
+from kschedx.base.record import Record, replace
 from kschedx.base.words import join_few_names
 from kschedx.base.work import stop_if_out_of_work
 from kschedx.changes.detection.failed_starts import doubt_code, obstacle_details

@@ -6,9 +6,10 @@ the change, a `World`. A failure is reported only if the run would have started 
 """
 
 from collections.abc import Callable, Collection, Iterator, Sequence
+from functools import cached_property
 from typing import Final
 
-from kschedx.base.record import Record, cached_property, replace
+from kschedx.base.record import Record, replace
 from kschedx.base.work import stop_if_out_of_work
 from kschedx.changes.deploy.target import CHANGED, NEW, SAME, Target, changes_only_images
 from kschedx.changes.detection.kept_jobs import is_job_kept, jobs_in

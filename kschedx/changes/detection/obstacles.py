@@ -6,9 +6,10 @@ of the workload's new template, and the other objects that the change writes or 
 """
 
 from collections.abc import Iterator, Sequence
+from functools import cached_property
 from typing import Final
 
-from kschedx.base.record import Record, cached_property, replace
+from kschedx.base.record import Record, replace
 from kschedx.base.words import format_count, join_few_names
 from kschedx.changes.detection import grounds, suspects
 from kschedx.changes.detection.detectors.stuck import risk_of_later_obstacle

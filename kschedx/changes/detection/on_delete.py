@@ -6,8 +6,9 @@ quota may admit the first two larger pods and refuse the third.
 """
 
 from collections.abc import Sequence
+from functools import cached_property
 
-from kschedx.base.record import Record, cached_property, replace
+from kschedx.base.record import Record, replace
 from kschedx.changes.deploy.target import Target
 from kschedx.changes.scenarios.missing_pods import why_pods_are_missing, why_undecided
 from kschedx.changes.scenarios.summary import Summary

@@ -12,9 +12,10 @@ the change, such as the next restart of a pod.
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
+from functools import cached_property
 from typing import TYPE_CHECKING
 
-from kschedx.base.record import Record, cached_property, field, replace
+from kschedx.base.record import Record, field, replace
 from kschedx.changes.deploy.target import SAME, Target
 from kschedx.changes.detection.next_restart import NextRestarts
 from kschedx.changes.detection.next_runs import NextRuns

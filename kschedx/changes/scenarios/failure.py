@@ -8,8 +8,9 @@ workload's Ready pods: before the failure, at their lowest, and in the end.
 from __future__ import annotations
 
 from collections import Counter
+from functools import cached_property
 
-from kschedx.base.record import Record, cached_property, replace
+from kschedx.base.record import Record, replace
 from kschedx.changes.scenarios.drain.failing_workloads import is_bound_to_fail
 from kschedx.changes.scenarios.drain.maintenance import SettleNewPods
 from kschedx.model.cluster.clock import Timing

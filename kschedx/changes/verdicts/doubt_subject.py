@@ -100,7 +100,7 @@ class Uncertainty(Enum):
     ENDPOINT_GAP = auto()
     LATER_ENDPOINTS = auto()
 
-    def of(self, *details: Hashable) -> "DoubtSubject":
+    def of(self, *details: Hashable) -> DoubtSubject:
         return DoubtSubject(self, details)
 
 

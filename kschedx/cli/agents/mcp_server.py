@@ -106,6 +106,6 @@ def _is_not_json(line: object) -> bool:
             json.loads(line)
     except json.JSONDecodeError:
         return True
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         pass  # The JSON is too large or too deeply nested. The SDK replies to that itself.
     return False

@@ -186,8 +186,8 @@ def _complete_paths(incomplete: str) -> list[str]:
 
 
 def _read_object_names(
-    context: typer.Context, kind: "type[Object]", *, pending: bool = False
-) -> "NamespacedNames":
+    context: typer.Context, kind: type[Object], *, pending: bool = False
+) -> NamespacedNames:
     """Return (namespace, name) for all objects of a kind. With `pending`, only for Pending pods."""
     from kschedx.input.files.load import read_files
     from kschedx.input.live.access import ClusterAccess, ClusterOptions
@@ -197,14 +197,14 @@ def _read_object_names(
 
     options = context.params
 
-    def names_in_files() -> "NamespacedNames":
+    def names_in_files() -> NamespacedNames:
         return [
             (item.namespace if BY_TYPE[kind].namespaced else "", item.name)
             for item in read_files(options["filenames"]).all(kind).values()
             if not (pending and isinstance(item, Pod) and (item.spec.node_name or item.terminal))
         ]
 
-    def names_in_cluster() -> "NamespacedNames":
+    def names_in_cluster() -> NamespacedNames:
         kubectl_options = KubectlOptions(*(options[name] for name in KubectlOptions._fields))
         overrides = overrides_of(kubectl_options)
         access = ClusterAccess(
@@ -236,7 +236,7 @@ def with_timeout(work: Callable[[], Sequence[Any]]) -> Sequence[Any]:
 
 
 def _complete_namespaced_names(
-    context: typer.Context, names: "NamespacedNames", incomplete: str
+    context: typer.Context, names: NamespacedNames, incomplete: str
 ) -> list[str]:
     """Return the completions for the typed text from these (namespace, name) pairs.
 

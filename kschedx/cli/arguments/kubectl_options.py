@@ -49,7 +49,7 @@ class KubectlOptions(NamedTuple):
         return "KubectlOptions(...)"
 
 
-def overrides_of(options: KubectlOptions) -> "Overrides":
+def overrides_of(options: KubectlOptions) -> Overrides:
     """Convert kubectl's options into overrides of the kubeconfig. Raises UsageError."""
     from kschedx.input.live.kubeconfig import ClusterEntry, Overrides, User
 

@@ -9,7 +9,7 @@ import enum
 import functools
 import inspect
 from collections.abc import Callable, Iterator, Mapping
-from typing import Annotated, Any, Final, NamedTuple, TypeVar
+from typing import Annotated, Any, Final, NamedTuple
 
 import typer
 
@@ -27,7 +27,6 @@ from kschedx.cli.arguments.kubectl_options import KubectlOptions, hidden_option
 VERBOSE_KEY = "kschedx.verbose"
 """The key in typer's context object that records whether `-v` was given."""
 
-Result = TypeVar("Result")
 
 # Each of these declares an option in one section of --help.
 cluster_option = functools.partial(typer.Option, rich_help_panel="Cluster options")
@@ -431,7 +430,7 @@ class Display(NamedTuple):
     verbose: Verbose = False
 
 
-def with_option_groups(command: Callable[..., Result]) -> Callable[..., Result]:
+def with_option_groups[Result](command: Callable[..., Result]) -> Callable[..., Result]:
     """Decorate a command so that it can take a group of options as one parameter, a named tuple.
 
     typer does not see that parameter. It sees one parameter for each field of the group, with

@@ -64,7 +64,7 @@ class Subcommand(TyperCommand):
         is_completing = ctx.resilient_parsing  # set while the shell asks for completions
         if not is_completing:
             _warn_of_repetitions(params_in_order)
-        # Since Python 3.14, typer's wrapper lacks the annotations that `with_option_groups` sets.
+        # typer's wrapper lacks the annotations that `with_option_groups` sets.
         types = _type_hints(getattr(self.callback, "__wrapped__", self.callback))
         values: dict[Any, object] = {}  # None marks a parameter that typer has to handle
         for param in self.get_params(ctx):

@@ -81,7 +81,7 @@ class WorkloadEdits(NamedTuple):
     def seeks_maximum(self) -> bool:
         return self.replicas == MAX or any(f"={MAX}" in text for text in self.requests or ())
 
-    def parse(self) -> "RequestedChange":
+    def parse(self) -> RequestedChange:
         """Return the change that the options describe. Raises UsageError."""
         from kschedx.answers.rollouts.requested_change import RequestedChange
 
@@ -94,7 +94,7 @@ class WorkloadEdits(NamedTuple):
             partition=self.partition,
         )
 
-    def parse_maximum(self) -> "RequestedMaximum":
+    def parse_maximum(self) -> RequestedMaximum:
         """Return the question of options in which one value is the word "max".
 
         For example, "main:cpu=max,memory=4Gi" asks for the largest cpu request of the container

@@ -299,7 +299,7 @@ def check(
         without_own_leniency,
     )
 
-    def with_options(of_file: "CheckSettings") -> "CheckSettings":
+    def with_options(of_file: CheckSettings) -> CheckSettings:
         settings = of_file.with_options(
             severity or (), disable or (), fail_on or (), baseline, node_loss=node_loss
         )
@@ -378,7 +378,7 @@ def _refuse_contradictions(
         raise UsageError("options-contradict", "--diff cannot be used with --write-baseline")
 
 
-def _add_options_to_commands(result: "CheckResult", options: Sequence[str]) -> "CheckResult":
+def _add_options_to_commands(result: CheckResult, options: Sequence[str]) -> CheckResult:
     """Append the user's options to each suggested command that renders and checks manifests."""
     from kschedx.base.record import replace
 
@@ -393,7 +393,7 @@ def _add_options_to_commands(result: "CheckResult", options: Sequence[str]) -> "
     return replace(result, findings=tuple(findings))
 
 
-def _open_base(paths: Sequence[str], ref: str | None) -> "Base | None":
+def _open_base(paths: Sequence[str], ref: str | None) -> Base | None:
     if ref is None:
         return None
     from kschedx.input.repository.repository import Base
@@ -401,9 +401,7 @@ def _open_base(paths: Sequence[str], ref: str | None) -> "Base | None":
     return Base.around(paths, ref)
 
 
-def _add_notes_on_settings(
-    result: "CheckResult", changes: "Sequence[SettingChange]"
-) -> "CheckResult":
+def _add_notes_on_settings(result: CheckResult, changes: Sequence[SettingChange]) -> CheckResult:
     from kschedx.base.record import replace
 
     notes = result.notes
@@ -412,7 +410,7 @@ def _add_notes_on_settings(
     return replace(result, notes=notes)
 
 
-def _write_baseline(findings: "Sequence[Finding]", path: str) -> None:
+def _write_baseline(findings: Sequence[Finding], path: str) -> None:
     """Save the findings to the baseline file, as accepted."""
     from kschedx.findings import baseline
     from kschedx.input.files.save import require_replaceable, write_snapshot_file
@@ -425,12 +423,12 @@ def _write_baseline(findings: "Sequence[Finding]", path: str) -> None:
     sys.stderr.write(f"note: saved {counted} as accepted; later checks need {option}\n")
 
 
-def _with_repository_paths(report: "CheckReport") -> "CheckReport":
+def _with_repository_paths(report: CheckReport) -> CheckReport:
     """Make the findings' paths relative to the root of their git repository, as GitHub expects."""
     from kschedx.base.record import replace
     from kschedx.input.files.sources import path_in_repository
 
-    def with_repository_path(finding: "Finding") -> "Finding":
+    def with_repository_path(finding: Finding) -> Finding:
         place = finding.reported_position
         if place is None:
             return finding
@@ -444,11 +442,11 @@ def _with_repository_paths(report: "CheckReport") -> "CheckReport":
 
 
 def _render_for_ci(
-    report: "CheckReport",
+    report: CheckReport,
     output: CheckFormat,
     source: str,
-    what_if: "AssumedCluster | None",
-    setting_changes: "Sequence[SettingChange]",
+    what_if: AssumedCluster | None,
+    setting_changes: Sequence[SettingChange],
 ) -> str | None:
     """Render the report for a CI server. Return None for the formats that all commands have."""
     from kschedx.output.reports.printable import printable_report

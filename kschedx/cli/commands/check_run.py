@@ -10,7 +10,7 @@ import os
 import sys
 from collections.abc import Sequence
 from contextlib import AbstractContextManager
-from functools import partial
+from functools import cached_property, partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
@@ -23,7 +23,7 @@ from kschedx.answers.manifests.uncertain_errors import (
 )
 from kschedx.answers.question.setup import Setup
 from kschedx.base.errors import KschedxError
-from kschedx.base.record import Record, cached_property, replace
+from kschedx.base.record import Record, replace
 from kschedx.base.words import OnProgress, join_names, printable
 from kschedx.changes.deploy.manifests.plan import ManifestChange
 from kschedx.changes.verdicts.risk import RiskTopic
@@ -89,7 +89,7 @@ class CheckRun(Record, dict=True):
     namespace: str | None
     base: Sequence[str]
     """The paths given with --base."""
-    base_revision: "Base | None"
+    base_revision: Base | None
     """The revision of --base-ref."""
     prune: bool | None
     server_side: bool | None
@@ -121,7 +121,7 @@ class CheckRun(Record, dict=True):
         _, setup = self._cluster
         return setup
 
-    def with_settings(self, settings: CheckSettings, accepted: Sequence[Finding]) -> "CheckRun":
+    def with_settings(self, settings: CheckSettings, accepted: Sequence[Finding]) -> CheckRun:
         """Return the run with other settings. It reads nothing again that may come from a pipe."""
         run = replace(self, settings=settings, accepted=accepted)
         read_once = vars(self).keys() & {"_live", "_cluster", "_values_files"}
@@ -130,7 +130,7 @@ class CheckRun(Record, dict=True):
 
     def rendered_and_checked(
         self, rendering: RenderingOptions
-    ) -> "tuple[RenderedRepository, CheckResult]":
+    ) -> tuple[RenderedRepository, CheckResult]:
         """Check the input as a repository, and return its rendering with the result."""
         from kschedx.input.repository.programs import cleanup_on_signals
 
@@ -143,7 +143,7 @@ class CheckRun(Record, dict=True):
             with self._progress("checking") as on_progress:
                 return rendered, rendered.merge_results(self._check_clusters(rendered, on_progress))
 
-    def answer(self, rendering: RenderingOptions) -> "tuple[CheckResult, RepositoryPatch | None]":
+    def answer(self, rendering: RenderingOptions) -> tuple[CheckResult, RepositoryPatch | None]:
         """Return what was found, and the patch with the fixes, which is None without --diff."""
         try:
             result, patch = self._read_and_check(rendering)
@@ -163,7 +163,7 @@ class CheckRun(Record, dict=True):
 
     def _read_and_check(
         self, rendering: RenderingOptions
-    ) -> "tuple[CheckResult, RepositoryPatch | None]":
+    ) -> tuple[CheckResult, RepositoryPatch | None]:
         cluster_files = (*(self.sources.filenames or ()), *(self.sources.with_files or ()))
         limit = max_bytes(self.sources)
         base = None
@@ -280,7 +280,7 @@ class CheckRun(Record, dict=True):
 
     def _check_repository(
         self, files: Sequence[Document], given: ManifestChange, rendering: RenderingOptions
-    ) -> "tuple[CheckResult, RepositoryPatch | None]":
+    ) -> tuple[CheckResult, RepositoryPatch | None]:
         """Render the repository, check each of its clusters, and merge the results.
 
         `given` holds the options of the change, such as --prune, and the manifests from --base.
@@ -304,7 +304,7 @@ class CheckRun(Record, dict=True):
 
     def _render(
         self, files: Sequence[Document], given: ManifestChange, rendering: RenderingOptions
-    ) -> "RenderedRepository":
+    ) -> RenderedRepository:
         from kschedx.answers.manifests.check_repository import (
             RenderedRepository,
             RepositoryQuestion,
@@ -339,7 +339,7 @@ class CheckRun(Record, dict=True):
             return RenderedRepository(question, on_progress=on_progress)
 
     def _check_clusters(
-        self, rendered: "RenderedRepository", on_progress: OnProgress
+        self, rendered: RenderedRepository, on_progress: OnProgress
     ) -> list[CheckResult]:
         results: list[CheckResult] = []
         for cluster, change in zip(rendered.clusters, rendered.changes, strict=True):

@@ -76,7 +76,7 @@ def read_baseline(path: str | None) -> list[Finding]:
 
 def without_own_leniency(
     run: CheckRun, source: SettingsSource, rendering: RenderingOptions
-) -> "tuple[CheckRun, list[SettingChange]]":
+) -> tuple[CheckRun, list[SettingChange]]:
     """Return the run with only the settings that count for the change, and what it makes milder.
 
     `run` has the settings and the baseline as they are on the disk.
@@ -111,7 +111,7 @@ def without_own_leniency(
     return run.with_settings(settings, accepted), [*changes, *baseline_changes]
 
 
-def _settings_in_base(source: SettingsSource, own: CheckSettings, base: "Commit") -> CheckSettings:
+def _settings_in_base(source: SettingsSource, own: CheckSettings, base: Commit) -> CheckSettings:
     """Return the settings before the change; `own` if the change cannot have edited them."""
     if source.is_ignored:
         return own
@@ -125,7 +125,7 @@ def _settings_in_base(source: SettingsSource, own: CheckSettings, base: "Commit"
         return source.parse(())
 
 
-def _baseline_in_base(run: CheckRun, in_base: CheckSettings, base: "Commit") -> Sequence[Finding]:
+def _baseline_in_base(run: CheckRun, in_base: CheckSettings, base: Commit) -> Sequence[Finding]:
     """Return the entries of the baseline before the change. `in_base` are the settings then."""
     path = in_base.baseline
     if path is None or not run.accepted:

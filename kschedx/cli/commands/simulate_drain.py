@@ -212,7 +212,7 @@ def require_node_selection(
 
 
 def resolve_node_names(
-    snapshot: "Snapshot", nodes: Sequence[str] | None, selector: str | None
+    snapshot: Snapshot, nodes: Sequence[str] | None, selector: str | None
 ) -> tuple[str, ...]:
     """Return the names of the given `nodes`, or else of the nodes that match the `selector`.
 
@@ -229,10 +229,10 @@ def resolve_node_names(
 
 
 def run_drain(
-    snapshot: "Snapshot",
+    snapshot: Snapshot,
     nodes: tuple[str, ...],
-    setup: "Setup",
-    plan: "DrainPlan",
+    setup: Setup,
+    plan: DrainPlan,
     sources: Sources,
     *,
     output: SimulationOutput,

@@ -325,7 +325,7 @@ def simulate_upgrade(
     return report_output.write(report, sources, writer, _refusal_in(report))
 
 
-def _refusal_in(report: "RolloutReport | RolloutList") -> KschedxError | None:
+def _refusal_in(report: RolloutReport | RolloutList) -> KschedxError | None:
     """Return the error with which the command ends if the change is refused; else None."""
     from kschedx.changes.verdicts.risk import RiskCode
 
@@ -343,7 +343,7 @@ def _read_change(
     *,
     sources: Sources,
     display: Display,
-) -> "ManifestChange | None":
+) -> ManifestChange | None:
     """Read the manifests of --to and --base. Return None if --to is not given.
 
     `namespace` is the default for objects that state none.
@@ -364,9 +364,9 @@ def _read_change(
 def _find_maximum(
     target: str,
     namespace: str | None,
-    maximum: "RequestedMaximum",
+    maximum: RequestedMaximum,
     *,
-    timing: "Timing",
+    timing: Timing,
     sources: Sources,
     autoscaler: AutoscalerOptions,
     output: SimulationOutput,
@@ -402,7 +402,7 @@ def _check_workload(
 
 def _upgrade_nodes(
     upgrade: NodeUpgrade,
-    timing: "Timing",
+    timing: Timing,
     sources: Sources,
     autoscaler: AutoscalerOptions,
     output: SimulationOutput,

@@ -167,7 +167,7 @@ def _drop_script_from_arguments() -> None:
 
 def _read_script(
     words: Sequence[str], env: Sequence[str], sources: Sources, programs: ScriptPrograms
-) -> "Script":
+) -> Script:
     """Read the command in the arguments, or the script on standard input. Raises KschedxError."""
     from kschedx.changes.deploy.errors import UnreadableError
     from kschedx.changes.deploy.kubectl.reader import Readers

@@ -158,7 +158,7 @@ def why(
     )
     with writer.show_progress("explaining") as on_progress:
 
-        def ask(question: WhyQuestion) -> "PodGroupReport | QueueReport | WhyReport":
+        def ask(question: WhyQuestion) -> PodGroupReport | QueueReport | WhyReport:
             # Volcano's PodGroups and queues have reports of their own. The code for them is loaded
             # only if the target may be such an object, or a pod in a PodGroup.
             volcano_report = None
@@ -185,7 +185,7 @@ def why(
     return EXIT_FINDING if exit_code and report.finding else 0
 
 
-def _answer_for_single_cause(overview: "PodGroupReport | QueueReport | WhyReport") -> "WhyReport":
+def _answer_for_single_cause(overview: PodGroupReport | QueueReport | WhyReport) -> WhyReport:
     """Return the report whose fixes are meant by `--fix N` without a target.
 
     An overview that has a single cause includes the full answer for it, with numbered fixes.
@@ -202,7 +202,7 @@ def _answer_for_single_cause(overview: "PodGroupReport | QueueReport | WhyReport
     )
 
 
-def _has_fix(report: "PodGroupReport | QueueReport | WhyReport", number: int) -> bool:
+def _has_fix(report: PodGroupReport | QueueReport | WhyReport, number: int) -> bool:
     try:
         report.fix(number)
     except KschedxError:
@@ -210,7 +210,7 @@ def _has_fix(report: "PodGroupReport | QueueReport | WhyReport", number: int) ->
     return True
 
 
-def _render_text(report: "PodGroupReport | QueueReport | WhyReport", style: "Style") -> str:
+def _render_text(report: PodGroupReport | QueueReport | WhyReport, style: Style) -> str:
     from kschedx.output.render.text.why import render_why
     from kschedx.output.reports.why import WhyReport
 

@@ -12,7 +12,7 @@ import sys
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager
 from functools import cached_property
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING
 
 from kschedx.base.words import OnProgress, no_progress
 from kschedx.cli.arguments.options import Display, PageFormat, Sources
@@ -27,8 +27,6 @@ if TYPE_CHECKING:
     from kschedx.output.reports.settled import OnSettled, Settled
     from kschedx.output.reports.simulation import SimulationReport
     from kschedx.output.reports.upgrade import RolloutList
-
-Report = TypeVar("Report")
 
 
 class AnswerWriter:
@@ -67,7 +65,7 @@ class AnswerWriter:
         bar = progress_bar(sys.stderr, doing, quiet=self._display.quiet)
         self._on_progress = self._bar.enter_context(bar)
 
-    def make_settled_callback(
+    def make_settled_callback[Report](
         self, as_card: Callable[[Report], Card], fix: int | None
     ) -> OnSettled[Report]:
         """Return the callback that prints the settled part of an unfinished report.
@@ -98,7 +96,7 @@ class AnswerWriter:
 
         require_reads_for_report(self._snapshot, report)
 
-    def write(
+    def write[Report](
         self, report: Report, as_text: Callable[[Report, Style], str], target: str = ""
     ) -> None:
         """Write the finished report, apart from the beginning that is on the screen already."""

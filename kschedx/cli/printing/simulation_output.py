@@ -50,7 +50,7 @@ StartSeconds = Annotated[
 NoFixes = Annotated[bool, typer.Option("--no-fixes", help="Do not search for fixes.")]
 
 
-def parse_timing(stop_seconds: float | None, start_seconds: float) -> "Timing":
+def parse_timing(stop_seconds: float | None, start_seconds: float) -> Timing:
     """Return the timing that --stop-seconds and --start-seconds set. Raises UsageError."""
     from kschedx.model.cluster.clock import Timing
 
@@ -61,7 +61,7 @@ def parse_timing(stop_seconds: float | None, start_seconds: float) -> "Timing":
 
 def parse_strictness(
     fail_on: Sequence[str] | None, accept: Sequence[str] | None, *, is_failure: bool = False
-) -> "Strictness":
+) -> Strictness:
     """Parse --fail-on and --accept, which decide what gives exit code 1. Raises UsageError.
 
     `is_failure` is for a loss of nodes. That is no change that anybody could stop, and workloads
@@ -90,7 +90,7 @@ class SimulationOutput(NamedTuple):
     details: bool
     fix: int | None
     """The value of --fix: the number of one fix to print instead of the report, or None."""
-    strictness: "Strictness"
+    strictness: Strictness
     """The values of --fail-on and --accept."""
     display: Display
 
@@ -105,7 +105,7 @@ class SimulationOutput(NamedTuple):
             other = "--no-fixes" if no_fixes else "-o html"
             raise UsageError("options-contradict", f"--fix cannot be used with {other}")
 
-    def make_writer(self, snapshot: "Snapshot", sources: Sources, source: str) -> AnswerWriter:
+    def make_writer(self, snapshot: Snapshot, sources: Sources, source: str) -> AnswerWriter:
         """Return the object that shows the progress and writes the answer.
 
         `source` names the input for the footer, such as "context prod" or "cluster.json".
@@ -116,7 +116,7 @@ class SimulationOutput(NamedTuple):
 
     def write(
         self,
-        report: "DrainReport | RolloutReport | RolloutList | WhatIfReport",
+        report: DrainReport | RolloutReport | RolloutList | WhatIfReport,
         sources: Sources,
         writer: AnswerWriter,
         error: KschedxError | None = None,

@@ -9,7 +9,7 @@ import os
 import shutil
 import sys
 from collections.abc import Sequence
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any
 
 from kschedx.cli.arguments.command_line import repeatable_arguments
 from kschedx.cli.arguments.options import Display, OutputFormat, PageFormat
@@ -22,20 +22,17 @@ if TYPE_CHECKING:
     from kschedx.output.reports.assumed_cluster import AssumedCluster
 
 
-Report = TypeVar("Report")
-
-
-def write_report(
+def write_report[Report](
     report: Report,
-    as_text: "Callable[[Report, Style], str]",
+    as_text: Callable[[Report, Style], str],
     output: OutputFormat | PageFormat,
     display: Display,
     *,
     details: bool = False,
-    snapshot: "Snapshot | None" = None,
+    snapshot: Snapshot | None = None,
     source: str = "",
     target: str = "",
-    what_if: "AssumedCluster | None" = None,
+    what_if: AssumedCluster | None = None,
 ) -> None:
     """Write the report to standard output in the format `output`, and write nothing else.
 
@@ -67,7 +64,7 @@ def write_report(
         sys.stdout.write(as_text(printable_report(report), style))
 
 
-def what_if_of(snapshot: "Snapshot | None") -> "AssumedCluster | None":
+def what_if_of(snapshot: Snapshot | None) -> AssumedCluster | None:
     """Return what --with, --without and --add-nodes have changed; None if they were not used."""
     if snapshot is None or not snapshot.has_what_if_changes:
         return None
@@ -94,7 +91,7 @@ def write_fix(report: Any, number: int, output: PageFormat, arguments: Sequence[
         sys.stdout.write(render_kustomization(report.fix(number)))
 
 
-def style_of_stdout(display: Display, snapshot: "Snapshot | None", *, details: bool) -> "Style":
+def style_of_stdout(display: Display, snapshot: Snapshot | None, *, details: bool) -> Style:
     """Return the width, colours and characters that stdout supports.
 
     If stdout is not a terminal, a fixed default width is used.
@@ -118,6 +115,6 @@ def style_of_stdout(display: Display, snapshot: "Snapshot | None", *, details: b
 def _stdout_can_encode(text: str) -> bool:
     try:
         text.encode(sys.stdout.encoding or "ascii")
-    except (LookupError, UnicodeEncodeError):
+    except LookupError, UnicodeEncodeError:
         return False
     return True

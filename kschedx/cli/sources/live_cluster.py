@@ -14,7 +14,7 @@ from contextlib import closing, contextmanager, nullcontext, suppress
 from functools import cache, cached_property, partial
 from importlib import import_module
 from threading import Thread
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING
 
 from kschedx.base.errors import KschedxError
 from kschedx.cli.arguments.kubectl_options import overrides_of
@@ -40,8 +40,6 @@ if TYPE_CHECKING:
     from kschedx.replay.apiserver.write import Write
     from kschedx.replay.schedulers.choice import SchedulerChoice
 
-Report = TypeVar("Report")
-
 
 class LiveCluster:
     """The live cluster that the command-line options select.
@@ -53,7 +51,7 @@ class LiveCluster:
         self._sources = sources
 
     @cached_property
-    def access(self) -> "ClusterAccess":
+    def access(self) -> ClusterAccess:
         """The connection settings of the cluster. Raises UsageError for an invalid option."""
         from kschedx.input.live.access import ClusterAccess, ClusterOptions
 
@@ -86,13 +84,13 @@ class LiveCluster:
     def read(
         self,
         display: Display,
-        essential: "Collection[type[Object]]",
+        essential: Collection[type[Object]],
         namespaces: Sequence[str],
         events: tuple[str | None, str | None, bool, str] | None = None,
         *,
         with_operators: bool = True,
-        listener: "PodListener | None" = None,
-    ) -> "Snapshot":
+        listener: PodListener | None = None,
+    ) -> Snapshot:
         """Read the cluster into a snapshot, with a progress bar on stderr.
 
         Raises KschedxError if a kind in `essential` cannot be read. If the user may not list all
@@ -134,7 +132,7 @@ class LiveCluster:
         names = cloud_names(self.access.resolved_context)
         return replace(snapshot, context_namespace=self.namespace, cloud_names=names)
 
-    def metrics_reader(self, snapshot: "Snapshot") -> "MetricsReader | None":
+    def metrics_reader(self, snapshot: Snapshot) -> MetricsReader | None:
         """Return a function that reads the pods' actual resource usage from the metrics API.
 
         Return None unless `snapshot` came from the live cluster, and that cluster has a metrics
@@ -148,7 +146,7 @@ class LiveCluster:
 
         return partial(read_metrics, self.access.connect)
 
-    def config_finder(self, snapshot: "Snapshot") -> "ConfigFinder | None":
+    def config_finder(self, snapshot: Snapshot) -> ConfigFinder | None:
         """Return what asks for ConfigMaps and Secrets; None unless `snapshot` is of the cluster."""
         if not snapshot.is_from_api_server:
             return None
@@ -156,10 +154,10 @@ class LiveCluster:
 
         return ConfigFinder(self.access.connect)
 
-    def link_end_reader(self, snapshot: "Snapshot") -> "LinkEndReader | None":
+    def link_end_reader(self, snapshot: Snapshot) -> LinkEndReader | None:
         """Return what lists the ends of links; None unless `snapshot` is of the cluster."""
 
-        def read(cluster: "Snapshot", wanted: "Sequence[WantedKind]") -> "Snapshot":
+        def read(cluster: Snapshot, wanted: Sequence[WantedKind]) -> Snapshot:
             from kschedx.input.live.link_ends import read_link_ends
 
             return read_link_ends(self.access.connect, cluster, wanted)
@@ -169,10 +167,10 @@ class LiveCluster:
     def add_server_answers(
         self,
         options: ServerQueryOptions,
-        snapshot: "Snapshot",
-        find_writes: "Callable[[Snapshot], Sequence[Write]]",
+        snapshot: Snapshot,
+        find_writes: Callable[[Snapshot], Sequence[Write]],
         display: Display,
-    ) -> "Snapshot":
+    ) -> Snapshot:
         """Return the snapshot with the results of --dry-run=server and --read-keys, if given.
 
         `find_writes` returns the writes that the user's change would make to a given snapshot.
@@ -187,7 +185,7 @@ class LiveCluster:
             return with_server_answers(snapshot, find_writes, options, self.access, bar)
 
 
-def add_cluster_options(report: Report, sources: Sources) -> Report:
+def add_cluster_options[Report](report: Report, sources: Sources) -> Report:
     """Add options such as --context to the commands that the report suggests.
 
     These commands then run against the cluster that kschedx has read.
@@ -265,11 +263,11 @@ class EarlyViewBuilder:
     spare.
     """
 
-    def __init__(self, request: "SchedulerChoice") -> None:
+    def __init__(self, request: SchedulerChoice) -> None:
         self._scheduler_choice = request
         self._builder: ViewBuilder | None = None
 
-    def add(self, pods: "Mapping[str, Pod]", version: str | None) -> None:
+    def add(self, pods: Mapping[str, Pod], version: str | None) -> None:
         """Add the next part of the list of pods. `version` is the server's Kubernetes version.
 
         Raises KschedxError if the scheduler cannot be set up.
@@ -287,7 +285,7 @@ class EarlyViewBuilder:
         """Forget the pods so far, because the list has broken off."""
         self._builder = None
 
-    def view_of(self, snapshot: "Snapshot") -> "ClusterView | None":
+    def view_of(self, snapshot: Snapshot) -> ClusterView | None:
         """Finish the view for the snapshot.
 
         Return None if no pods were added, or if the snapshot has other pods, such as after --with.

@@ -74,9 +74,9 @@ def read_cluster_and_setup(
     with_reactions: bool = True,
     preemptor: str = "",
     writes: bool = False,
-    assumed: "Snapshot | None" = None,
-    on_raw: "Callable[[Snapshot], None]" = lambda _: None,
-) -> "tuple[Snapshot, Setup]":
+    assumed: Snapshot | None = None,
+    on_raw: Callable[[Snapshot], None] = lambda _: None,
+) -> tuple[Snapshot, Setup]:
     """Read the cluster and set up its schedulers. Print the snapshot's notes to stderr.
 
     Args:
@@ -198,14 +198,14 @@ def read_cluster_and_setup(
 
 
 def apply_what_if_changes(
-    raw: "Snapshot",
+    raw: Snapshot,
     sources: Sources,
     text: str,
     without: Sequence[str],
     namespace: str,
     *,
     add_nodes: Sequence[str] = (),
-) -> "tuple[Snapshot, Setup]":
+) -> tuple[Snapshot, Setup]:
     """Add and remove objects as `--with` and `--without` do, without reading the cluster again.
 
     `raw` is the snapshot that `read_cluster_and_setup` has passed to `on_raw`. `text` has the
@@ -239,7 +239,7 @@ def apply_what_if_changes(
     return _simulate_reactions(raw, what_if, snapshot, setup)
 
 
-def _parse_node_requests(texts: Sequence[str]) -> "list[NodeRequest]":
+def _parse_node_requests(texts: Sequence[str]) -> list[NodeRequest]:
     """Parse the values of --add-nodes. Raises UsageError for one that has the wrong form."""
     if not texts:
         return []
@@ -249,8 +249,8 @@ def _parse_node_requests(texts: Sequence[str]) -> "list[NodeRequest]":
 
 
 def _with_what_if_nodes(
-    snapshot: "Snapshot", setup: "Setup", requests: "Sequence[NodeRequest]"
-) -> "Snapshot":
+    snapshot: Snapshot, setup: Setup, requests: Sequence[NodeRequest]
+) -> Snapshot:
     """Return the snapshot with the nodes of --add-nodes. It must already have its defaults."""
     if not requests:
         return snapshot
@@ -262,8 +262,8 @@ def _with_what_if_nodes(
 
 
 def _simulate_reactions(
-    base: "Snapshot", what_if: "Snapshot", prepared: "Snapshot", setup: "Setup"
-) -> "tuple[Snapshot, Setup]":
+    base: Snapshot, what_if: Snapshot, prepared: Snapshot, setup: Setup
+) -> tuple[Snapshot, Setup]:
     """Simulate how controllers react to the nodes and workloads that the user has changed.
 
     `base` and `what_if` are the cluster before and after --with and --without. `prepared` is
@@ -275,9 +275,7 @@ def _simulate_reactions(
     return simulate_controller_reactions(prepared, changes, setup) if changes else (prepared, setup)
 
 
-def _source_name(
-    sources: Sources, live: LiveCluster, snapshot: "Snapshot", server: "Release"
-) -> str:
+def _source_name(sources: Sources, live: LiveCluster, snapshot: Snapshot, server: Release) -> str:
     """Return the context or the files that were read, for the footer of an answer."""
     from kschedx.base.words import format_count, join_names, printable
 
@@ -296,7 +294,7 @@ def _source_name(
     return name + _describe_unread_part(snapshot, is_live=not files)
 
 
-def _describe_unread_part(snapshot: "Snapshot", *, is_live: bool) -> str:
+def _describe_unread_part(snapshot: Snapshot, *, is_live: bool) -> str:
     """Return the end of the footer for a user without access to the whole cluster; else ""."""
     from kschedx.base.words import inflect, join_names
 
@@ -315,8 +313,8 @@ def _describe_unread_part(snapshot: "Snapshot", *, is_live: bool) -> str:
 
 
 def _apply_defaults_and_set_up(
-    snapshot: "Snapshot", removed: "Iterable[Pod]", request: "SchedulerChoice"
-) -> "tuple[Snapshot, Setup]":
+    snapshot: Snapshot, removed: Iterable[Pod], request: SchedulerChoice
+) -> tuple[Snapshot, Setup]:
     """Apply the API server's defaults and the pods' device claims, and set up the schedulers.
 
     `removed` are the pods that --without has removed, whose devices become free. `request` has the
@@ -362,7 +360,7 @@ def _candidate_namespaces(target: str | None, default: str) -> tuple[str, ...]:
 @contextmanager
 def file_progress_bar(
     paths: Sequence[str], display: Display, later: Sequence[str] = ()
-) -> "Iterator[OnRead]":
+) -> Iterator[OnRead]:
     """Show a progress bar while the files in `paths` are read.
 
     A command that writes to a pipe may prompt for a password, so the bar stays hidden until all
@@ -387,12 +385,12 @@ def _is_pipe(path: str) -> bool:
     """Return whether the path is standard input ("-") or a special file, such as a pipe."""
     try:
         mode = stat.S_IFIFO if path == "-" else Path(path).stat().st_mode
-    except (OSError, ValueError):  # the error is reported when the path is read
+    except OSError, ValueError:  # the error is reported when the path is read
         return False
     return not (stat.S_ISREG(mode) or stat.S_ISDIR(mode))
 
 
-def _autoscaler_settings(options: AutoscalerOptions) -> "AutoscalerSettings":
+def _autoscaler_settings(options: AutoscalerOptions) -> AutoscalerSettings:
     from kschedx.model.snapshot.instance_types import read_instance_types
     from kschedx.replay.autoscalers.autoscaler import AutoscalerSettings
 
@@ -457,21 +455,21 @@ def _refuse_cluster_options(sources: Sources, other_option: str) -> None:
             raise UsageError("options-contradict", f"--{option} cannot be used with {other_option}")
 
 
-def release_from_options(sources: Sources) -> "Release":
+def release_from_options(sources: Sources) -> Release:
     """Return the release of Kubernetes that the options select if no cluster is read."""
     from kschedx.replay.schedulers.factory import release_of
 
     return release_of(_scheduler_choice(sources), None)
 
 
-def release_of_cluster(sources: Sources, live: LiveCluster) -> "Release":
+def release_of_cluster(sources: Sources, live: LiveCluster) -> Release:
     """Return the release of Kubernetes of a live cluster, without reading its objects."""
     from kschedx.answers.question.setup import set_up
 
     return set_up(_scheduler_choice(sources), live.version()).server_release
 
 
-def _scheduler_choice(sources: Sources) -> "SchedulerChoice":
+def _scheduler_choice(sources: Sources) -> SchedulerChoice:
     """Return the scheduler settings that the command-line options select.
 
     Raises KschedxError if a setting is invalid or not supported.
@@ -495,7 +493,7 @@ def _scheduler_choice(sources: Sources) -> "SchedulerChoice":
     return SchedulerChoice(sources.scheduler, sources.k8s_version, gates, configuration, path or "")
 
 
-def _print_notes(snapshot: "Snapshot", setup: "Setup", display: Display) -> None:
+def _print_notes(snapshot: Snapshot, setup: Setup, display: Display) -> None:
     """Print the notes on the input: none with --quiet, and also the details with --verbose."""
     for note in () if display.quiet else snapshot.notes:
         if display.verbose or note not in snapshot.minor_notes:
@@ -504,7 +502,7 @@ def _print_notes(snapshot: "Snapshot", setup: "Setup", display: Display) -> None
         _print_details(snapshot, setup)
 
 
-def _print_details(snapshot: "Snapshot", setup: "Setup") -> None:
+def _print_details(snapshot: Snapshot, setup: Setup) -> None:
     """Print for --verbose what was read, what was not, and which scheduler is replayed."""
     counts = {kind.kind_name: len(items) for kind, items in snapshot.objects.items() if items}
     objects = ", ".join(f"{count} {kind}" for kind, count in sorted(counts.items()))

@@ -30,7 +30,7 @@ class RequiredInput(enum.Enum):
     """All pods and all nodes, which a replay of the scheduler requires."""
 
 
-def required_kinds(need: RequiredInput) -> "tuple[type[Object], ...]":
+def required_kinds(need: RequiredInput) -> tuple[type[Object], ...]:
     """Return the kinds that must be readable, in the whole cluster or in a namespace."""
     from kschedx.model.api.node import Node
     from kschedx.model.api.pod import Pod
@@ -43,7 +43,7 @@ def required_kinds(need: RequiredInput) -> "tuple[type[Object], ...]":
     }[need]
 
 
-def with_required_nodes(snapshot: "Snapshot", need: RequiredInput, sources: Sources) -> "Snapshot":
+def with_required_nodes(snapshot: Snapshot, need: RequiredInput, sources: Sources) -> Snapshot:
     """Return the snapshot with the nodes that a command needs. Raises KschedxError without them."""
     if need is RequiredInput.CHANGE and not sources.add_nodes:
         return _with_nodes_for_change(snapshot, sources)
@@ -52,7 +52,7 @@ def with_required_nodes(snapshot: "Snapshot", need: RequiredInput, sources: Sour
     return snapshot
 
 
-def _with_nodes_for_change(snapshot: "Snapshot", sources: Sources) -> "Snapshot":
+def _with_nodes_for_change(snapshot: Snapshot, sources: Sources) -> Snapshot:
     """Return the snapshot with nodes on which to simulate a change: its own, or assumed ones.
 
     Raises KschedxError if it has neither nodes nor the pods of a namespace.
@@ -71,7 +71,7 @@ def _with_nodes_for_change(snapshot: "Snapshot", sources: Sources) -> "Snapshot"
     return snapshot
 
 
-def require_nodes(snapshot: "Snapshot", sources: Sources) -> None:
+def require_nodes(snapshot: Snapshot, sources: Sources) -> None:
     """Raise KschedxError if the cluster's nodes were not read into the snapshot.
 
     A cluster that really has no nodes is not an error.
@@ -90,7 +90,7 @@ def require_nodes(snapshot: "Snapshot", sources: Sources) -> None:
         )
 
 
-def require_whole_objects(snapshot: "Snapshot") -> None:
+def require_whole_objects(snapshot: Snapshot) -> None:
     """Raise KschedxError if the input lacks fields of an object, as pasted kubectl output does.
 
     Only `kschedx why` can use such input, because it can explain the message that the scheduler
@@ -107,7 +107,7 @@ def require_whole_objects(snapshot: "Snapshot") -> None:
         )
 
 
-def _require_kinds(snapshot: "Snapshot", need: RequiredInput) -> None:
+def _require_kinds(snapshot: Snapshot, need: RequiredInput) -> None:
     """Raise KschedxError if the user lacked permission to list a kind that the command needs."""
     for kind in required_kinds(need):
         if kind.kind_name in snapshot.unreadable_kinds:
@@ -119,7 +119,7 @@ def _require_kinds(snapshot: "Snapshot", need: RequiredInput) -> None:
             )
 
 
-def with_required_kinds(snapshot: "Snapshot", need: RequiredInput) -> "Snapshot":
+def with_required_kinds(snapshot: Snapshot, need: RequiredInput) -> Snapshot:
     """Check that the needed kinds were read. For a replay, infer the missing ReplicaSets."""
     from kschedx.model.cluster.workloads.missing_owners import with_implied_replica_sets
 

@@ -57,8 +57,8 @@ class Rereader:
         """What was read last, such as "context prod" or "cluster.json"."""
 
     def query_server(
-        self, snapshot: "Snapshot", find_writes: "Callable[[Snapshot], Sequence[Write]]"
-    ) -> "Snapshot":
+        self, snapshot: Snapshot, find_writes: Callable[[Snapshot], Sequence[Write]]
+    ) -> Snapshot:
         """Return the snapshot with the API server's answers for --dry-run=server and --read-keys.
 
         `find_writes` returns the objects that the simulated change would write. Without those
@@ -97,10 +97,10 @@ class Rereader:
         namespace: str | None = None,
         target: str | None = None,
         events: EventsToRead = EventsToRead.ALL,
-        on_raw: "Callable[[Snapshot], None]" = lambda _: None,
+        on_raw: Callable[[Snapshot], None] = lambda _: None,
         *,
         other_namespaces: Sequence[str] = (),
-    ) -> "tuple[Snapshot, Setup]":
+    ) -> tuple[Snapshot, Setup]:
         """Read the cluster again, and return its snapshot and the scheduler setup.
 
         The parameters are those of `kschedx.cli.sources.reading.read_cluster_and_setup`.

@@ -9,7 +9,7 @@ the `Evidence` that kschedx has collected by replaying the scheduler. The answer
 
 import re
 from collections.abc import Iterable
-from typing import ClassVar, Generic, Self, TypeVar
+from typing import ClassVar, Self
 
 from kschedx.base.record import Record
 from kschedx.diagnosis.autoscaling.refusal import limit_clause, refusal_clause
@@ -29,10 +29,8 @@ from kschedx.model.cluster.status.needs import Need
 from kschedx.model.cluster.wording.statements import Origin
 from kschedx.rows.row import Row
 
-E = TypeVar("E")
 
-
-class BaseDiagnosis(Record, Generic[E]):
+class BaseDiagnosis[E](Record):
     """One problem that evidence of type `E` can show, with its reason and its rows.
 
     JSON reports include the fields of a subclass as its facts. Its docstring and `helps` become its

@@ -61,7 +61,7 @@ class Outlook(Record):
     def text(self) -> str:
         return self.trend.value.format(self.clause)
 
-    def during_outage(self) -> "Outlook":
+    def during_outage(self) -> Outlook:
         """Return the outlook for a workload that is down, for which waiting is not harmless."""
         return Outlook(Trend.STAYS_DOWN, self.clause) if self.trend is Trend.WAITS else self
 

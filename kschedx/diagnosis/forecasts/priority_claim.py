@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 
 
 def deserves_priority(
-    pod: Pod, snapshot: Snapshot, culprit: "Culprit | None", *, waits_for_old_pods: bool
+    pod: Pod, snapshot: Snapshot, culprit: Culprit | None, *, waits_for_old_pods: bool
 ) -> bool:
     """Return whether another pod took the place of `pod`, or a volume ties `pod` to its nodes.
 

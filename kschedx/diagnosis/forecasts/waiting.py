@@ -8,9 +8,10 @@ will fix itself.
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
+from functools import cached_property
 from typing import TYPE_CHECKING
 
-from kschedx.base.record import cached_property, replace
+from kschedx.base.record import replace
 from kschedx.base.work import Allowance, SearchKind
 from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod

@@ -62,7 +62,7 @@ class Culprit(Record):
 
     `suspects` then has the changes that brought the displacing pods.
     """
-    reported_parts: "tuple[TemplatePart, ...]" = ()
+    reported_parts: tuple[TemplatePart, ...] = ()
     """The blamed parts of the template, if only the cluster's message shows that they are."""
     untested_text: str = ""
     """Words for its further changes that can keep pods from a node, which no message shows yet."""

@@ -9,9 +9,10 @@ pod on the node that could not have been scheduled there in the node's present s
 """
 
 from collections.abc import Iterable, Iterator, Sequence
+from functools import cached_property
 from typing import Final, NamedTuple
 
-from kschedx.base.record import Record, cached_property, replace
+from kschedx.base.record import Record, replace
 from kschedx.base.words import inflect, noun_and_names
 from kschedx.diagnosis.evidence import Evidence
 from kschedx.diagnosis.history.change import ChangeCode, RecentChange, Suspect

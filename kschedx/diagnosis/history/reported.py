@@ -8,9 +8,10 @@ neither a new image nor a lower request. Such a culprit is likely, and is never 
 
 import re
 from collections.abc import Callable, Sequence
+from functools import cached_property
 from typing import Final
 
-from kschedx.base.record import Record, cached_property, replace
+from kschedx.base.record import Record, replace
 from kschedx.base.words import join_all
 from kschedx.diagnosis.diagnoses.diagnosis import Diagnosis
 from kschedx.diagnosis.diagnoses.scheduler.fits import may_lack_blocking_pods

@@ -6,9 +6,10 @@ pod, and `AdmissionTrial` for pods that the API server refuses.
 """
 
 from collections.abc import Iterable, Iterator, Sequence
+from functools import cached_property
 from typing import TYPE_CHECKING
 
-from kschedx.base.record import Record, cached_property, replace
+from kschedx.base.record import Record, replace
 from kschedx.diagnosis.evidence import Evidence
 from kschedx.diagnosis.history.change import Suspect
 from kschedx.diagnosis.rejections.funnel import FunnelStage, stage_of
@@ -68,7 +69,7 @@ class UndoTrial(Record, dict=True):
 
 
 def cluster_without(
-    cluster: ClusterView, suspects: "Sequence[Suspect | SuspectedChange]"
+    cluster: ClusterView, suspects: Sequence[Suspect | SuspectedChange]
 ) -> ClusterView:
     """Return the cluster as it would be without these changes."""
     added_keys: dict[type[Object], set[str]] = {}

@@ -15,10 +15,11 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
+from functools import cached_property
 from itertools import islice
 from typing import Final
 
-from kschedx.base.record import Record, cached_property, replace
+from kschedx.base.record import Record, replace
 from kschedx.base.words import join_few_names
 from kschedx.diagnosis.evidence import Evidence
 from kschedx.diagnosis.kueue.node_fit import NodeCheck, NodeFit

@@ -8,9 +8,10 @@ scheduler for one pod after the other. The result is a `NodeFit`.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
+from functools import cached_property
 from typing import Final
 
-from kschedx.base.record import Record, cached_property, replace
+from kschedx.base.record import Record, replace
 from kschedx.diagnosis.diagnoses.table import diagnose
 from kschedx.diagnosis.evidence import Evidence
 from kschedx.model.api.kueue import KueueWorkload, ResourceFlavor

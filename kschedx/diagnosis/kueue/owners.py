@@ -10,9 +10,10 @@ object, as with a Job. Otherwise it gates each pod, as with a Deployment.
 """
 
 from collections.abc import Iterator, Sequence
+from functools import cached_property
 from typing import Final
 
-from kschedx.base.record import Record, cached_property
+from kschedx.base.record import Record
 from kschedx.model.api import kueue as api
 from kschedx.model.api.kueue import KueueWorkload, PodSet
 from kschedx.model.api.meta import Object, ObjectMeta, OwnerReference

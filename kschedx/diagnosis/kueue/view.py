@@ -7,8 +7,9 @@ wait. One replay covers all Workloads, so the explanations of several jobs share
 from __future__ import annotations
 
 from collections.abc import Iterable
+from functools import cached_property
 
-from kschedx.base.record import cached_property, replace
+from kschedx.base.record import replace
 from kschedx.diagnosis.kueue.owners import QueuedJobIndex
 from kschedx.model.api.kueue import KueueWorkload, LocalQueue
 from kschedx.model.api.meta import Object

@@ -9,10 +9,11 @@ left out of JSON.
 
 from __future__ import annotations
 
+from functools import cached_property
 from typing import TYPE_CHECKING
 
 from kschedx.base.published import Hidden, published
-from kschedx.base.record import Record, cached_property, replace
+from kschedx.base.record import Record, replace
 from kschedx.diagnosis.forecasts.outlook import Outlook
 from kschedx.diagnosis.leads.certainty import Certainty
 from kschedx.model.api.meta import Object

@@ -5,8 +5,9 @@ nodes since the workload last worked.
 """
 
 from collections.abc import Iterator, Sequence
+from functools import cached_property
 
-from kschedx.base.record import Record, cached_property
+from kschedx.base.record import Record
 from kschedx.diagnosis.diagnoses.diagnosis import Diagnosis
 from kschedx.diagnosis.evidence import Evidence
 from kschedx.diagnosis.history.change import RecentChange, Suspect

@@ -1,9 +1,10 @@
 """Tests whether one pod would be admitted, get a node and start, with some changes taken back."""
 
 from collections.abc import Callable, Hashable, Iterator, Sequence
+from functools import cached_property
 from typing import Final, Self
 
-from kschedx.base.record import Record, cached_property, replace
+from kschedx.base.record import Record, replace
 from kschedx.diagnosis.diagnoses.table import diagnose
 from kschedx.diagnosis.evidence import Evidence
 from kschedx.diagnosis.history.trials import cluster_without, next_pod_refusals
@@ -48,7 +49,7 @@ class PodTrial(Record, dict=True):
     server: Release = Release()
     taken_back: tuple[SuspectedChange, ...] = ()
     repairs: tuple[Repair, ...] = ()
-    base: "PodTrial | None" = None
+    base: PodTrial | None = None
     """The trial with nothing taken back or repaired; None if this is that trial."""
 
     def without(self, changes: Sequence[SuspectedChange]) -> Self:
@@ -145,7 +146,7 @@ class PodTrial(Record, dict=True):
         repair = Repair(change_pod=self._with_changes, nodes=tuple(nodes.values()))
         return repair.evidence_after(start, cluster)
 
-    def gets_past(self, hindrance: Hindrance, before: "PodTrial") -> bool:
+    def gets_past(self, hindrance: Hindrance, before: PodTrial) -> bool:
         """Return whether this trial is proved to be free of a hindrance that `before` has."""
         if hindrance.code == PREEMPTS:
             return False  # no change is at fault: the pod does run

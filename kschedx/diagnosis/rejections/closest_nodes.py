@@ -8,7 +8,7 @@ and the ways to find the cpu. The caller picks one way from each list.
 
 from collections.abc import Callable, Iterable, Iterator, Mapping, Set
 from heapq import nsmallest
-from typing import Final, TypeVar
+from typing import Final
 
 from kschedx.base.record import Record
 from kschedx.model.cluster.nodes.node_kinds import (
@@ -21,7 +21,6 @@ from kschedx.replay.engine.attempt import Attempt
 from kschedx.replay.engine.causes.cause import NOT_CHECKED, Cause, FilterResult
 from kschedx.replay.engine.traces import AlikeNodes, NodeTrace
 
-T = TypeVar("T")
 _MAX_CAUSES: Final = 3
 """The search skips a node that rejects the pod for more causes than this."""
 _MAX_GROUPS: Final = 12
@@ -39,7 +38,7 @@ class PodAndRejectingNode(Record):
     cluster: ClusterView
 
 
-def choices_per_node(
+def choices_per_node[T](
     attempt: Attempt,
     cluster: ClusterView,
     ways_to_remove: Callable[[Cause, PodAndRejectingNode], Iterable[T]],

@@ -8,12 +8,12 @@ that is cordoned and also full usually counts as full, because uncordoning it wo
 
 import enum
 from collections.abc import Collection, Iterable, Mapping, Sequence
-from functools import cache, partial
+from functools import cache, cached_property, partial
 from itertools import chain
-from typing import Final, NamedTuple, TypeVar
+from typing import Final, NamedTuple
 
 from kschedx.base.deferred import ByClass, inherited_entry
-from kschedx.base.record import Record, cached_property
+from kschedx.base.record import Record
 from kschedx.diagnosis.rejections.blockers import is_cordon, is_cordon_taint
 from kschedx.model.cluster.nodes.node_kinds import closed_control_plane
 from kschedx.model.cluster.nodes.target_pools import TargetPools
@@ -30,8 +30,6 @@ from kschedx.replay.engine.causes.optional import (
 )
 from kschedx.replay.engine.traces import AlikeNodes
 from kschedx.replay.simulate.placing import has_room_for_all
-
-C = TypeVar("C", bound=Cause)
 
 
 class FunnelStage(enum.IntEnum):
@@ -209,7 +207,7 @@ class Funnel(Record, dict=True):
         """The names of the nodes in `remaining_groups`, which the diagnosis is about."""
         return tuple(chain.from_iterable(group.nodes for group in self.remaining_groups))
 
-    def main_causes(
+    def main_causes[C: Cause](
         self, kind: type[C], groups: Iterable[RejectionGroup] | None = None
     ) -> dict[str, C]:
         """Return each node's main cause if it has the type `kind`, by node name.
@@ -227,7 +225,9 @@ class Funnel(Record, dict=True):
                     cause_by_node[node] = cause
         return cause_by_node
 
-    def common_causes(self, kind: type[C], groups: Sequence[RejectionGroup]) -> dict[str, C]:
+    def common_causes[C: Cause](
+        self, kind: type[C], groups: Sequence[RejectionGroup]
+    ) -> dict[str, C]:
         """Return each node's main cause, if that of every group has this type; otherwise {}."""
         all_have_kind = all(isinstance(group.cause, kind) for group in groups)
         return self.main_causes(kind, groups) if all_have_kind else {}

@@ -7,10 +7,11 @@ cause, so nodes that a label or a taint rules out do not count.
 """
 
 from collections.abc import Iterable, Mapping
+from functools import cached_property
 from itertools import chain, islice, starmap
 from typing import Final, Self
 
-from kschedx.base.record import Record, cached_property
+from kschedx.base.record import Record
 from kschedx.diagnosis.rejections.funnel import Funnel, FunnelStage, RejectionGroup
 from kschedx.diagnosis.resources.room import daemon_requests
 from kschedx.model.api.quantity import PODS

@@ -49,7 +49,7 @@ def is_archive(content: bytes, name: str) -> bool:
         return True
     try:
         start = _tar_stream(content).read(_TAR_HEADER_BYTES)
-    except (OSError, EOFError, zlib.error):
+    except OSError, EOFError, zlib.error:
         start = b""
     return starts_archive(start) or name.lower().endswith(_ARCHIVE_SUFFIXES)
 

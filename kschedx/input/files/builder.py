@@ -59,7 +59,7 @@ from kschedx.model.snapshot.other_objects import (
     reduce_to_other_object,
     without_unrelated_custom_objects,
 )
-from kschedx.model.snapshot.snapshot import Original, Snapshot, Source, T, decode_original, key_of
+from kschedx.model.snapshot.snapshot import Original, Snapshot, Source, decode_original, key_of
 
 _NEVER_REPORTED: Final = frozenset(("Secret", "ConfigMap"))
 """Kinds that are skipped without a note, because every cluster dump contains them."""
@@ -325,7 +325,7 @@ class SnapshotBuilder:
                 if (kind, key) in self._originals:
                     self._originals[kind, key_of(moved)] = self._originals.pop((kind, key))
 
-    def objects(self, kind: type[T]) -> Mapping[str, T]:
+    def objects[T: Object](self, kind: type[T]) -> Mapping[str, T]:
         """Return the objects of a kind that were added so far, by key."""
         return self._objects.get(kind, {})  # type: ignore[return-value]
 

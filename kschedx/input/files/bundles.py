@@ -307,7 +307,7 @@ def _answered_queries(content: bytes) -> tuple[BundleEntry, ...]:
             entry = _entry_by_resource(query["queryobj"].lower(), str(query.get("namespace", "")))
             # A query does not name its API group, so all queries with that plural must succeed.
             succeeded[entry] = succeeded.get(entry, True) and "error" not in query
-    except (ValueError, KeyError, TypeError, AttributeError, RecursionError):
+    except ValueError, KeyError, TypeError, AttributeError, RecursionError:
         return ()
     answered: list[BundleEntry] = []
     for entry, has_succeeded in succeeded.items():
@@ -323,7 +323,7 @@ def _version_as_list(content: bytes) -> bytes:
     """Convert a bundle's version file to an empty List with a version annotation, or to b""."""
     try:
         version = json.loads(content)["string"]
-    except (ValueError, KeyError, TypeError, RecursionError):
+    except ValueError, KeyError, TypeError, RecursionError:
         return b""
     if not isinstance(version, str):
         return b""

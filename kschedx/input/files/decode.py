@@ -131,7 +131,7 @@ def _read_json_or_flow_yaml(document: Document, builder: SnapshotBuilder) -> Non
     except msgspec.DecodeError as error:
         if "trailing characters" in str(error) and _read_concatenated(document, builder):
             return
-        # Python 3.14 has no fixed limit on nesting, so it may not have raised RecursionError.
+        # Python has no fixed limit on nesting, so it may not have raised RecursionError.
         if _count_unclosed(content) > _MAX_UNCLOSED:
             raise _too_deep_error(document) from error
         if not document.name.lower().removesuffix(".gz").endswith((".yaml", ".yml")):
@@ -246,7 +246,7 @@ def _item_decoder(implied: tuple[str, str]) -> Callable[[msgspec.Raw], tuple[Kin
             if _needs_raw_json(kind):
                 str(raw, "utf-8")  # The decoder does not check the fields that it skips.
             return kind, _decoder(kind.type)(raw)
-        except (msgspec.DecodeError, UnicodeDecodeError):
+        except msgspec.DecodeError, UnicodeDecodeError:
             return None  # The lenient conversion may still accept it, as it does a null.
 
     return decode_typed
@@ -268,7 +268,7 @@ def read_long_file(path: str, max_bytes: int, builder: SnapshotBuilder) -> bool:
             stream = gzip.GzipFile(fileobj=file) if is_gzipped else file
             blocks = _limit_size(max_bytes, iter(partial(stream.read, PART_BYTES), b""))
             return _read_in_parts(Document(path, b""), blocks, builder, max_bytes)
-    except (OSError, EOFError, zlib.error, ValueError, NotStreamableError):
+    except OSError, EOFError, zlib.error, ValueError, NotStreamableError:
         return False
 
 
@@ -309,7 +309,7 @@ def _read_in_parts(
             ):
                 return False
         envelope = decode_json_list(parts.outer)
-    except (NotStreamableError, msgspec.DecodeError, RecursionError):
+    except NotStreamableError, msgspec.DecodeError, RecursionError:
         return False
     # The envelope is the List without the streamed items. Any items left in it would be lost.
     if envelope is None or envelope.items or envelope.kind != LIST_KIND:
@@ -324,7 +324,7 @@ def _read_in_parts(
         try:
             # A streamed file has not been converted yet.
             value = decode_plain(to_utf_8(item, document.name))
-        except (msgspec.DecodeError, RecursionError):
+        except msgspec.DecodeError, RecursionError:
             return False
         ValueReader(document, builder, source).read_items([value], *implied)
     return True

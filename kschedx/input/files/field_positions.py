@@ -14,13 +14,14 @@ import json
 import re
 from bisect import bisect_left, bisect_right
 from collections.abc import Iterable, Iterator, Mapping
+from functools import cached_property
 from typing import Final, NamedTuple
 
 import yaml
 
 from kschedx.base.addresses import hide_in_addresses
 from kschedx.base.lazy_regex import lazy_compile
-from kschedx.base.record import Record, cached_property
+from kschedx.base.record import Record
 from kschedx.model.snapshot.field_path import Address, FieldPath, ManifestField, Where
 from kschedx.model.snapshot.snapshot import Source
 from kschedx.model.snapshot.yaml_values import LOADER
@@ -194,7 +195,7 @@ class ManifestText:
             if item is None:
                 return None
             match_and_value = next(_follow_path(item, path, _Match()), None)
-        except (yaml.YAMLError, RecursionError):
+        except yaml.YAMLError, RecursionError:
             return None
         if match_and_value is None:
             return None

@@ -12,10 +12,11 @@ with the ordinary ones.
 """
 
 from collections.abc import Iterable, Iterator, Sequence
+from functools import cached_property
 from itertools import groupby
 from typing import Final
 
-from kschedx.base.record import Record, cached_property
+from kschedx.base.record import Record
 from kschedx.input.files.manifest import ManifestKey
 from kschedx.model.api.meta import Object
 from kschedx.model.api.numbers import parse_integer
@@ -106,7 +107,7 @@ class Hook(Record):
             return False
         return None if server_side is None else not server_side
 
-    def is_left_by(self, earlier_rules: "HookRules", earlier: Object | None) -> bool | None:
+    def is_left_by(self, earlier_rules: HookRules, earlier: Object | None) -> bool | None:
         """Return whether the last deploy has left the object; None if that is not known.
 
         `earlier` is the manifest that the last deploy had under this name, if it had one.

@@ -12,12 +12,12 @@ from __future__ import annotations
 
 import json
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
-from functools import lru_cache
+from functools import cached_property, lru_cache
 from typing import TYPE_CHECKING, Any, Final
 
 from kschedx.base.errors import KschedxError
 from kschedx.base.lazy_regex import lazy_compile
-from kschedx.base.record import Record, cached_property, field, replace
+from kschedx.base.record import Record, field, replace
 from kschedx.base.words import format_count, join_names, printable
 from kschedx.input.files.decode import read_document
 from kschedx.input.files.deployer import Deployer

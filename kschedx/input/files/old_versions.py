@@ -12,9 +12,8 @@ openkruise/kruise apis/apps/v1alpha1/cloneset_conversion.go (1.9).
 from collections.abc import Callable, Mapping
 from typing import Any, Final
 
-from kschedx.model.api.meta import with_facts
+from kschedx.model.api.meta import Object, with_facts
 from kschedx.model.api.optional import KUEUE_GROUP
-from kschedx.model.snapshot.snapshot import T
 
 _OLD_KUEUE: Final = f"{KUEUE_GROUP}/v1beta1"
 _EVENTS_VERSIONS: Final = ("events.k8s.io/v1", "events.k8s.io/v1beta1")
@@ -48,7 +47,7 @@ def to_current_version(api_version: str, kind: str, value: dict[str, Any]) -> di
     return value if change is None else change(value)
 
 
-def with_original_version(item: T, api_version: str) -> T:
+def with_original_version[T: Object](item: T, api_version: str) -> T:
     """Return a converted object with the version that it was read in, if that matters.
 
     It does for a ClusterQueue, since the Kueue that serves it may be older and follow other rules.

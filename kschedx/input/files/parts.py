@@ -10,7 +10,7 @@ read in one piece.
 """
 
 from collections.abc import Callable, Iterable, Iterator
-from typing import Final, Generic, TypeVar
+from typing import Final
 
 import msgspec
 
@@ -33,8 +33,6 @@ only the List item has `kind`.
 _MAX_SPACE_BEFORE_ITEM: Final = 64
 """The number of bytes before an item that are searched for the comma that precedes it."""
 
-T = TypeVar("T")
-
 
 class NotStreamableError(Exception):
     """Raised when a JSON List cannot be streamed in parts.
@@ -43,7 +41,7 @@ class NotStreamableError(Exception):
     """
 
 
-class ListParts(Generic[T]):
+class ListParts[T]:
     """An iterable that splits a JSON List into smaller lists and yields each one decoded."""
 
     def __init__(self, blocks: Iterable[bytes], decode: Callable[[memoryview], T]) -> None:
@@ -117,7 +115,7 @@ class ListParts(Generic[T]):
             text[comma] = ord("]")
             try:
                 return self._decode(memoryview(text)[: comma + 1]), bytearray(b"[") + text[offset:]
-            except (msgspec.DecodeError, RecursionError):  # The comma was inside an item.
+            except msgspec.DecodeError, RecursionError:  # The comma was inside an item.
                 text[comma] = ord(",")
         return None
 

@@ -210,7 +210,7 @@ def require_replaceable(path: Path, what: Literal["snapshot", "baseline"]) -> No
         if start.startswith(b"\x1f\x8b"):
             with gzip.open(path) as unpacked:
                 start = unpacked.read(_START_BYTES)
-    except (OSError, EOFError, zlib.error):
+    except OSError, EOFError, zlib.error:
         start = b""
     # Without the zero bytes, UTF-16 reads like ASCII. PowerShell redirects output in that form.
     if not _START_OF_OWN_FILE[what].match(start.replace(b"\0", b"").decode("ascii", "ignore")):

@@ -15,6 +15,7 @@ from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.record import Record, replace
 from kschedx.base.words import printable
 from kschedx.model.api.facts import NO_FACTS
+from kschedx.model.api.meta import Object
 from kschedx.model.api.saved_facts import (
     FieldOwners,
     LastChange,
@@ -27,7 +28,7 @@ from kschedx.model.api.saved_facts import (
     TemplateFacts,
 )
 from kschedx.model.snapshot.admission.pod_security import RULE_CODES, Traits
-from kschedx.model.snapshot.snapshot import Source, T, key_of
+from kschedx.model.snapshot.snapshot import Source, key_of
 
 # These annotations are on the List, and describe the file as a whole.
 VERSION: Final = "kschedx.io/kubernetes-version"
@@ -165,7 +166,7 @@ def _parse(key: str, text: str) -> Any:
     return SAVED_FACTS[key].parse(text)
 
 
-def annotations_to_facts(item: T, source: Source) -> T:
+def annotations_to_facts[T: Object](item: T, source: Source) -> T:
     """Return an object from a snapshot file with facts in place of kschedx's annotations.
 
     Raises KschedxError for a value that cannot be read, since an answer without it may be wrong.
@@ -191,7 +192,7 @@ def annotations_to_facts(item: T, source: Source) -> T:
     return replace(item, metadata=replace(metadata, annotations=annotations, facts=facts))
 
 
-def facts_to_annotations(item: T) -> T:
+def facts_to_annotations[T: Object](item: T) -> T:
     """Return an object as a snapshot file has it, with annotations in place of its facts.
 
     Facts that are not in `SAVED_FACTS` are dropped.

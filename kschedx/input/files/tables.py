@@ -193,7 +193,7 @@ class _Reader:
         if uses is not None:
             texts = msgspec.json.decode(column.values, type=list[msgspec.Raw])
             _require_same_length(texts, uses)
-            size = sum(map(mul, map(len, texts), uses))
+            size = sum(map(mul, map(len, texts), uses, strict=False))
         self._limit.charge_bytes(size, self._file)
         return msgspec.json.decode(column.values, type=list[cls])
 
@@ -203,13 +203,13 @@ class _Reader:
         """Decode `column`, the items of all lists, and cut it into tuples of these lengths."""
         if sum(lengths) > self._max_rows:
             raise ValueError("lengths do not match the items")
-        weighted_lengths = lengths if uses is None else map(mul, lengths, uses)
+        weighted_lengths = lengths if uses is None else map(mul, lengths, uses, strict=False)
         self._limit.charge_bytes(BYTES_PER_VALUE * sum(weighted_lengths), self._file)
         item_uses: _Uses = None
         if uses is not None:
             _require_same_length(lengths, uses)
             # Each item is used as often as its list.
-            item_uses = list(chain.from_iterable(map(repeat, uses, lengths)))
+            item_uses = list(chain.from_iterable(map(repeat, uses, lengths, strict=False)))
         items = self.rows(column, cls, item_uses)
         if len(items) != sum(lengths):
             raise ValueError("lengths do not match the items")
@@ -239,7 +239,7 @@ class _Reader:
                 cls(metadata=metadata, spec=spec, status=status)
                 for metadata, spec, status in zip(*columns, strict=True)
             ]
-        return list(map(cls, *columns))
+        return list(map(cls, *columns, strict=False))
 
 
 def _require_same_length(first: Sequence[Any], *others: Sequence[Any]) -> int:

@@ -101,7 +101,7 @@ def parse_dump(content: bytes) -> YamlDocument | None:
             start = stop + 1
             line += text.count("\n") + 1
         fields_after_items = _parse_generally(content[items_end + 1 : -1].decode(), 0, dict)
-    except (_NotADumpError, KschedxError):
+    except _NotADumpError, KschedxError:
         return None
     finally:
         blocks.shared_entry.cache_clear()

@@ -9,11 +9,12 @@ Upstream: client-go tools/clientcmd/merged_client_builder.go (v0.35.4).
 
 import os
 from contextlib import suppress
+from functools import cached_property
 from pathlib import Path
 from typing import Final
 
 from kschedx.base.errors import KschedxError
-from kschedx.base.record import Record, cached_property, replace
+from kschedx.base.record import Record, replace
 from kschedx.input.live.client import ClusterConnection
 from kschedx.input.live.credentials import Login
 from kschedx.input.live.kubeconfig import (

@@ -231,7 +231,7 @@ class ClusterConnection:
         )
         return is_verified or _port(other) == _port(origin)
 
-    def _blocks(self, response: BaseHTTPResponse) -> Generator[bytes, None, None]:
+    def _blocks(self, response: BaseHTTPResponse) -> Generator[bytes]:
         """Yield the decompressed body in blocks.
 
         Raises NoAnswerError if the connection breaks, or KschedxError if the body is too large.
@@ -246,7 +246,7 @@ class ClusterConnection:
                     raise KschedxError(
                         "api-unusable", f"{self._server_phrase} sent more than 16 GiB in one answer"
                     )
-        except (KschedxError, GeneratorExit):
+        except KschedxError, GeneratorExit:
             response.close()
             raise
         except Exception as error:  # Hide any error: its text may contain the request.
@@ -392,7 +392,7 @@ def _create_client(
             settings.proxy_ssl_context.load_default_certs()
     try:
         client = RESTClientObject(settings)
-    except (ValueError, urllib3.exceptions.HTTPError):
+    except ValueError, urllib3.exceptions.HTTPError:
         raise _invalid_proxy_error(target) from None
     # Pass a ready TLS context, because the official client would need the key to stay in a file.
     client.pool_manager.connection_pool_kw["ssl_context"] = context
@@ -414,7 +414,7 @@ def _tls_context(target: ResolvedContext, login: Login) -> ssl.SSLContext:
     """Create the TLS context with the trusted CAs and client certificate. Raises KschedxError."""
     try:
         context = _context_with_cas(target.cluster_entry)
-    except (OSError, ValueError):
+    except OSError, ValueError:
         raise KschedxError(
             "kubeconfig-unusable", f"{target.display_name}: certificate-authority cannot be used"
         ) from None
@@ -426,7 +426,7 @@ def _tls_context(target: ResolvedContext, login: Login) -> ssl.SSLContext:
             file.write_bytes(certificate)
             try:
                 _load_client_certificate(context, file)
-            except (OSError, ValueError):
+            except OSError, ValueError:
                 problem = "the client certificate and its key cannot be used"
                 raise KschedxError("no-credentials", f"{target.display_name}: {problem}") from None
     return context

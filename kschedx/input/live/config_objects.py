@@ -73,7 +73,7 @@ class ConfigFinder:
                 in_parallel(ask, list(by_namespace.values()), MAX_PARALLEL_REQUESTS)
         return {name: self._exists[name] for name in names if name in self._exists}
 
-    def _ask_in_namespace(self, reader: "_TableReader", names: Sequence[ObjectName]) -> None:
+    def _ask_in_namespace(self, reader: _TableReader, names: Sequence[ObjectName]) -> None:
         """Ask about objects of one namespace, one request after another, until one is forbidden.
 
         The sorted `names` have the ConfigMaps first, which many roles without Secrets may read.

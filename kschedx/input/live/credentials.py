@@ -93,7 +93,7 @@ class Login:
             return b"\n".join(
                 base64.b64decode(data) if data else Path(path).read_bytes() for data, path in parts
             )
-        except (OSError, ValueError):
+        except OSError, ValueError:
             _raise_no_credentials(self._shown, "the client certificate or its key cannot be read")
 
     def headers(self) -> list[tuple[str, str]]:

@@ -12,7 +12,7 @@ from __future__ import annotations
 import os
 from collections.abc import Iterable, Sequence
 from pathlib import Path
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 import msgspec
 
@@ -209,9 +209,6 @@ def _non_empty_fields(item: Struct) -> dict[str, Any]:
     return {name: value for name, value in msgspec.structs.asdict(item).items() if value}
 
 
-T = TypeVar("T")
-
-
 class Kubeconfig:
     """Several kubeconfig files, merged into one.
 
@@ -329,7 +326,7 @@ def find_kubeconfig(named: str | None) -> Kubeconfig | None:
     return Kubeconfig(existing_paths) if existing_paths else None
 
 
-def _first_by_name(entries: Iterable[tuple[str, T]]) -> dict[str, T]:
+def _first_by_name[T](entries: Iterable[tuple[str, T]]) -> dict[str, T]:
     """Index (name, entry) pairs by name. Of several entries with one name, the first wins."""
     by_name: dict[str, T] = {}
     for name, entry in entries:

@@ -12,7 +12,7 @@ error, where kubectl warns and ignores it.
 import os
 import shutil
 from pathlib import Path
-from typing import Final, TypeVar
+from typing import Final
 
 from kschedx.base.errors import KschedxError
 from kschedx.input.files.sources import to_utf_8
@@ -58,9 +58,6 @@ class _Defaults(_Preference, frozen=True):
     defaults: tuple[_CommandDefaults, ...] = ()
     overrides: tuple[_CommandDefaults, ...] = ()
     """The spelling of `defaults` in v1alpha1."""
-
-
-T = TypeVar("T", bound=_Preference)
 
 
 def require_plugin_allowed(command: str, named: str) -> None:
@@ -122,7 +119,7 @@ def _resolve_command(command: str) -> str:
     return os.path.normpath(shutil.which(command) or command)
 
 
-def _read_preference(path: str, settings_type: type[T]) -> T | None:
+def _read_preference[T: _Preference](path: str, settings_type: type[T]) -> T | None:
     """Decode the file's first Preference as `settings_type`; None if the file cannot be read.
 
     If the file has no Preference, all settings are empty.
@@ -133,6 +130,6 @@ def _read_preference(path: str, settings_type: type[T]) -> T | None:
             settings = convert(document.value or {}, settings_type)
             if settings.kind == "Preference":
                 return settings
-    except (OSError, ValueError, WrongTypeError, KschedxError):
+    except OSError, ValueError, WrongTypeError, KschedxError:
         return None
     return settings_type()

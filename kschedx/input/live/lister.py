@@ -32,7 +32,7 @@ from email.utils import parsedate_to_datetime
 from functools import cache, partial
 from http import HTTPStatus
 from itertools import chain
-from typing import Any, Final, Generic, Protocol, TypeVar, cast
+from typing import Any, Final, Protocol, cast
 from urllib.parse import quote, urlencode
 
 import msgspec
@@ -126,7 +126,6 @@ DISCOVERY: Final = "APIGroup"
 
 _METADATA_ONLY: Final = "application/json;as=PartialObjectMetadataList;v=v1;g=meta.k8s.io"
 
-T = TypeVar("T")
 NamespacedNames = Sequence[tuple[str, str]]
 """A sequence of (namespace, name) pairs. The namespace is "" for cluster-scoped objects."""
 
@@ -172,7 +171,7 @@ class _ListMeta(msgspec.Struct, frozen=True, rename="camel"):
     remaining_item_count: int | None = None
 
 
-class _Page(msgspec.Struct, Generic[T], frozen=True):
+class _Page[T](msgspec.Struct, frozen=True):
     items: tuple[T, ...]
     metadata: _ListMeta = _ListMeta()
 
@@ -513,7 +512,12 @@ class Lister(RetryingReader):
         # Keep the facts that only the raw managedFields have.
         if kind.type in MANAGED_FIELDS_SUMMARIZERS:
             items = tuple(
-                map(MANAGED_FIELDS_SUMMARIZERS[kind.type], items, _decode_raw_page(body).items)
+                map(
+                    MANAGED_FIELDS_SUMMARIZERS[kind.type],
+                    items,
+                    _decode_raw_page(body).items,
+                    strict=False,
+                )
             )
         if kind.is_kept_whole or any(map(is_waiting_bare_pod, items)):
             for key, item, raw in zip(keys, items, _decode_raw_page(body).items, strict=True):

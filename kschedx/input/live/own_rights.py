@@ -52,7 +52,7 @@ def read_rights(connect: Callable[[], ClusterConnection], namespace: str) -> Rig
             answer = cluster.dry_run("POST", f"/apis/{_VERSION}/selfsubjectrulesreviews", body, {})
             content = read_whole_body(answer, cluster.display_name)
         status = msgspec.json.decode(content, type=_Review).status
-    except (KschedxError, NoAnswerError, msgspec.DecodeError, RecursionError):
+    except KschedxError, NoAnswerError, msgspec.DecodeError, RecursionError:
         return None  # the answer is worth having without this
     if status.incomplete or status.evaluation_error:
         return None

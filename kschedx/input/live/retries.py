@@ -11,7 +11,7 @@ import time
 from collections.abc import Callable, Mapping
 from functools import partial
 from http import HTTPStatus
-from typing import Any, Final, Protocol, TypeVar
+from typing import Any, Final, Protocol
 
 import msgspec
 
@@ -61,8 +61,6 @@ A webhook chooses its own status. The server sends a 500 if a webhook is down, a
 in a server-side apply.
 """
 
-T = TypeVar("T")
-
 
 class Transport(Protocol):
     """A connection that sends GET requests to one API server."""
@@ -103,7 +101,7 @@ def _message_of(answer: HttpResponse) -> str:
     """Return the message of the Status in a response; empty if it has none."""
     try:
         return str(msgspec.json.decode(answer.body, type=_Status).message or "")
-    except (msgspec.DecodeError, RecursionError):
+    except msgspec.DecodeError, RecursionError:
         return ""
 
 
@@ -116,7 +114,7 @@ class RetryingReader:
         self._fastest_round_trip = math.inf
         """The seconds that the fastest request took; infinite until the server has responded."""
 
-    def get(
+    def get[T](
         self,
         path: str,
         decode: Callable[[HttpResponse], T],
@@ -173,7 +171,7 @@ class RetryingReader:
     def _get_request(self, path: str, accept: str) -> Callable[[], HttpResponse]:
         return partial(self._transport.get, path, **({"accept": accept} if accept else {}))
 
-    def _send(
+    def _send[T](
         self,
         path: str,
         request: Callable[[], HttpResponse],

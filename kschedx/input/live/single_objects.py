@@ -152,7 +152,7 @@ def _as_reply(response: HttpResponse) -> Reply:
     body = response.body
     try:
         value = msgspec.json.decode(body)
-    except (msgspec.DecodeError, RecursionError):
+    except msgspec.DecodeError, RecursionError:
         value = None
     reply = Reply(response.status, value=value, warnings=_read_warnings(response))
     if reply.succeeds:

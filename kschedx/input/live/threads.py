@@ -9,13 +9,9 @@ from collections.abc import Callable, Sequence
 from concurrent.futures import Future
 from contextlib import suppress
 from threading import Thread
-from typing import TypeVar
-
-T = TypeVar("T")
-R = TypeVar("R")
 
 
-def in_parallel(read: Callable[[T], R], items: Sequence[T], threads: int) -> list[R]:
+def in_parallel[T, R](read: Callable[[T], R], items: Sequence[T], threads: int) -> list[R]:
     """Call `read` for each item in up to `threads` threads, and return the results in order.
 
     If calls fail, the error for the earliest of those items is raised.

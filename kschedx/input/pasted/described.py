@@ -132,7 +132,7 @@ class Draft(Record):
         """Return a field such as "spec.nodeName"; None if it is not set."""
         return value_at(self.value, path)
 
-    def fill_gaps_from(self, other: "Draft", *, is_certain: bool) -> None:
+    def fill_gaps_from(self, other: Draft, *, is_certain: bool) -> None:
         """Copy the fields that this draft lacks from another draft of the same object.
 
         If it is not certain that both are the same object, the copied fields stay unknown.
@@ -365,7 +365,7 @@ def _read_row(
         section = section._replace(indented_lines=below)
     try:
         row.fill(draft.value, section, prefix)
-    except (ValueError, LookupError):
+    except ValueError, LookupError:
         stays_unknown = True
         if is_marked is None:
             problem = GARBLED

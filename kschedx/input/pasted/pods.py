@@ -96,7 +96,7 @@ conditions: Final = sections.lines(
 
 def _read_container(section: Section) -> JsonFields:
     """Read the image, resources and ports of one container."""
-    container = _read_image_and_ports(section) | {"resources": resources(section)}
+    container: JsonFields = _read_image_and_ports(section) | {"resources": resources(section)}
     # "Ports" and "Host Ports" are two lists in the same order, such as "80/TCP, 443/TCP".
     ports = _PORT.findall(container.pop("ports", ""))
     host_ports = _PORT.findall(container.pop("hosts", ""))

@@ -37,7 +37,7 @@ from kschedx.model.api.core import ConfigMap, ServiceAccount
 from kschedx.model.api.facts import NO_FACTS, ObjectFacts
 from kschedx.model.api.label_syntax import label_key_error
 from kschedx.model.api.lease import Lease
-from kschedx.model.api.meta import Object, StringMap
+from kschedx.model.api.meta import Object, StringMap, Struct
 from kschedx.model.api.node import Node
 from kschedx.model.api.optional import DEVICE_CLASS_RESOURCE_PREFIX
 from kschedx.model.api.other_object import OtherObject
@@ -52,7 +52,7 @@ from kschedx.model.ecosystem.node_kinds import kind_labels
 from kschedx.model.snapshot import custom_resources, kinds
 from kschedx.model.snapshot.admission.field_owners import possible_deploy_tools, with_deploy_tool
 from kschedx.model.snapshot.admission.saved_links import with_links_saved, with_other_names
-from kschedx.model.snapshot.allow_list import ANNOTATIONS, Rewriter, T, fields_of_types
+from kschedx.model.snapshot.allow_list import ANNOTATIONS, Rewriter, fields_of_types
 from kschedx.model.snapshot.config_maps import read_status, rename_node_groups
 from kschedx.model.snapshot.events import with_relevant_events
 from kschedx.model.snapshot.group_members import group_creator, group_members, with_group_label
@@ -304,7 +304,7 @@ def _redact_value(names: StringVisitor, category: TextCategory, value: Any) -> A
 class _Redactor(Rewriter):
     """A rewriter that keeps public labels in a selector's expressions, so that they still match."""
 
-    def __call__(self, item: T) -> T:
+    def __call__[T: Struct](self, item: T) -> T:
         redacted = super().__call__(item)
         # An object with a key and values is a requirement, such as "role in (driver)".
         key = getattr(item, "key", "")

@@ -7,9 +7,10 @@ deleted a file that is still needed, or has misspelled its name.
 
 import re
 from contextlib import suppress
+from functools import cached_property
 from typing import Final
 
-from kschedx.base.record import Record, cached_property
+from kschedx.base.record import Record
 from kschedx.input.repository.problems import NotRenderedError
 from kschedx.input.repository.tree import ROOT, IgnoringTree, Tree, content_of
 from kschedx.model.ecosystem.repository_tools import DEPENDENCY_FOLDERS, PIPELINE_FILES

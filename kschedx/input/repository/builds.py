@@ -13,13 +13,13 @@ import json
 import re
 from collections.abc import Hashable, Iterable, Iterator, Mapping
 from contextlib import suppress
-from functools import lru_cache
+from functools import cached_property, lru_cache
 from posixpath import normpath
 from typing import Any, Final, NamedTuple
 
 from kschedx.base.errors import KschedxError
 from kschedx.base.lazy_regex import lazy_compile
-from kschedx.base.record import Record, cached_property, field, replace
+from kschedx.base.record import Record, field, replace
 from kschedx.input.files.gitops_objects import GITOPS_KINDS
 from kschedx.input.files.manifest_builder import RENDER_IT_YOURSELF
 from kschedx.input.files.sources import to_utf_8

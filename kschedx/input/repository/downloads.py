@@ -13,7 +13,7 @@ import threading
 import time
 from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 from kschedx.base.errors import KschedxError
 from kschedx.base.lazy_regex import lazy_compile
@@ -43,8 +43,6 @@ _FIXED_REVISION: Final = lazy_compile(r"[0-9a-f]{40}|v?\d+\.\d+\.\d+")
 """Matches a commit or a version tag, whose content is taken never to change."""
 _REVISION: Final = lazy_compile(r"\w[\w./+-]*")
 """Matches the name of one branch, tag or commit, as opposed to a range or a variable."""
-
-T = TypeVar("T")
 
 
 class RemoteChart(Record):
@@ -118,7 +116,7 @@ class Downloads:
         if not url.startswith(("https://", "http://", *more_schemes)):
             raise OutOfReachError(f"{what} is downloaded only over HTTP, SSH or OCI")
 
-    def _download_once(self, key: str, download: Callable[[Path], T]) -> T:
+    def _download_once[T](self, key: str, download: Callable[[Path], T]) -> T:
         """Call `download` only once for each key, and remember its result or its error.
 
         A change and the commit that it is compared with thus get the same content. `download` gets
@@ -133,7 +131,7 @@ class Downloads:
                     self._results[key] = download(cache_path)
                 except NotRenderedError as error:
                     self._results[key] = error
-                except (OSError, KschedxError):
+                except OSError, KschedxError:
                     self._results[key] = RenderError("the cache of downloads cannot be written")
         result: T | NotRenderedError = self._results[key]
         if isinstance(result, NotRenderedError):

@@ -13,10 +13,11 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator, Mapping, Sequence
+from functools import cached_property
 from typing import Any, Final, Self
 
 from kschedx.base.lazy_regex import lazy_compile
-from kschedx.base.record import cached_property, replace
+from kschedx.base.record import replace
 from kschedx.input.files.unrendered import CHART, CHART_FILE
 from kschedx.input.repository.builds import (
     Build,
@@ -235,7 +236,7 @@ class HelmBuild(Build, dict=True, kw_only=True):
             raise OutOfReachError(_DEPENDS_ON_UNKNOWN) from error
         if len(first) != len(second):
             raise OutOfReachError(_DEPENDS_ON_UNKNOWN)
-        return list(map(_mark_if_different, first, second))
+        return list(map(_mark_if_different, first, second, strict=False))
 
     def _render_repeatably(self, chart: Mapping[str, File]) -> list[Item]:
         """Render the chart, with fixed placeholders for the values that it generates at random."""

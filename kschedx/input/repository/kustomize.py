@@ -12,11 +12,12 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator, Mapping, Sequence
+from functools import cached_property
 from pathlib import Path
 from typing import Any, Final
 
 from kschedx.base.lazy_regex import lazy_compile
-from kschedx.base.record import cached_property, field, replace
+from kschedx.base.record import field, replace
 from kschedx.base.words import inflect, join_names, printable
 from kschedx.input.files.unrendered import KUSTOMIZATION_FILES, tool_for
 from kschedx.input.repository.builds import (

@@ -31,7 +31,7 @@ _GO_GC_SETTINGS: Final = {"GOGC": "400", "GOMEMLIMIT": "1GiB"}
 _DROPPED_HELM_PREFIXES: Final = ("HELM_KUBE", "HELM_NAMESPACE", "HELM_DEBUG")
 """The prefixes of the user's environment variables that helm does not get."""
 _STOP_SIGNALS: Final = ("SIGINT", "SIGTERM", "SIGHUP")
-_running: Final[set["subprocess.Popen[bytes]"]] = set()
+_running: Final[set[subprocess.Popen[bytes]]] = set()
 """The programs that are running now, in all threads."""
 _stopping: Final = threading.Event()
 """Set after a signal, so that a program that another thread is just starting is stopped too."""
@@ -197,7 +197,7 @@ def run(
     return output
 
 
-def _kill(process: "subprocess.Popen[bytes]", was_killed: threading.Event | None = None) -> None:
+def _kill(process: subprocess.Popen[bytes], was_killed: threading.Event | None = None) -> None:
     """If a program still runs, kill it with its child processes, and set `was_killed`."""
     if process.returncode is None:
         if was_killed is not None:

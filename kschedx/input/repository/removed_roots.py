@@ -9,9 +9,10 @@ run of kustomize or Helm, or a folder of manifests.
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
+from functools import cached_property
 from posixpath import relpath
 
-from kschedx.base.record import Record, cached_property, replace
+from kschedx.base.record import Record, replace
 from kschedx.input.files.sources import has_manifest_suffix
 from kschedx.input.files.unrendered import CHART, KUSTOMIZATION, hidden_folder_in, tool_for
 from kschedx.input.repository.builds import Item, Name, PlainFiles

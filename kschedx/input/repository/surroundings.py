@@ -11,10 +11,11 @@ change fast, an unchanged build is run only if its files contain the right words
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterator, Sequence
+from functools import cached_property
 from posixpath import basename
 from typing import Final
 
-from kschedx.base.record import Record, cached_property, replace
+from kschedx.base.record import Record, replace
 from kschedx.input.files.manifest_builder import SkippedInput
 from kschedx.input.files.manifests import Manifests, find_read_error, mentions_kind_with_pods
 from kschedx.input.files.sources import Document

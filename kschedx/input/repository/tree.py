@@ -13,13 +13,13 @@ import enum
 import os
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import suppress
-from functools import lru_cache
+from functools import cached_property, lru_cache
 from pathlib import Path
 from posixpath import dirname, join, normpath
 from typing import Final
 
 from kschedx.base.path_patterns import has_wildcard, is_ignored, matches
-from kschedx.base.record import Record, cached_property
+from kschedx.base.record import Record
 from kschedx.input.repository.problems import NotRenderedError, OutOfReachError, RenderError
 
 ROOT: Final = "."

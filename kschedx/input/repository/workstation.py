@@ -79,7 +79,7 @@ class Workstation:
             if "release: not found" in str(error):
                 return {}
             raise
-        except (ValueError, KeyError, TypeError):
+        except ValueError, KeyError, TypeError:
             raise OutOfReachError("the output of helm history cannot be read") from None
 
     def read_revision(self, namespace: str, release: str, revision: int, *command: str) -> Any:

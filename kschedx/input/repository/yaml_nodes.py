@@ -69,7 +69,7 @@ def _parse_documents(text: str, start: int, end: int, depth: int) -> list[YamlNo
             for event in events
             if isinstance(event, yaml.NodeEvent)
         ]
-    except (yaml.YAMLError, UnicodeError):
+    except yaml.YAMLError, UnicodeError:
         return []
 
 

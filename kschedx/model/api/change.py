@@ -5,7 +5,7 @@ raises the memory request in one template, `three_way_merge` makes the same chan
 template and keeps its other differences.
 """
 
-from typing import Any, TypeVar, cast
+from typing import Any, cast
 
 import msgspec
 
@@ -13,8 +13,6 @@ from kschedx.base.record import replace
 from kschedx.model.api.facts import NO_FACTS, ObjectFacts
 from kschedx.model.api.meta import Struct
 from kschedx.model.api.pod import PodTemplate
-
-T = TypeVar("T")
 
 
 def fingerprint(item: Struct) -> str:
@@ -32,7 +30,7 @@ def as_revision(template: PodTemplate) -> PodTemplate:
     return replace(template, metadata=metadata)
 
 
-def three_way_merge(before: T, after: T, current: T) -> T:
+def three_way_merge[T](before: T, after: T, current: T) -> T:
     """Return `current` with the changes that lead from `before` to `after`: a three-way merge.
 
     Maps are compared by key. Lists are compared by the names of their items, or as sets if some

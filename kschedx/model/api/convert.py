@@ -11,7 +11,7 @@ no, on and off are booleans in YAML 1.1, which sigs.k8s.io/yaml reads.
 
 from collections.abc import Mapping
 from functools import cache
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 import msgspec
 import msgspec.inspect as types
@@ -21,8 +21,6 @@ from kschedx.model.api.facts import FACTS_KEY
 from kschedx.model.api.meta import Struct
 from kschedx.model.api.numbers import MAX_INT32
 from kschedx.model.api.quantity import bare_suffix_as_zero, is_quantity
-
-T = TypeVar("T", bound=Struct)
 
 BOOLEAN_WORDS: Final = {
     **dict.fromkeys(("y", "Y", "yes", "Yes", "YES", "on", "On", "ON"), True),
@@ -70,7 +68,7 @@ class WrongTypeError(ValueError):
         self.hint = hint
 
 
-def convert(value: Any, cls: type[T]) -> T:
+def convert[T: Struct](value: Any, cls: type[T]) -> T:
     """Convert plain values to `cls`. Raises WrongTypeError for the first value of a wrong type."""
     try:
         return msgspec.convert(value, cls)

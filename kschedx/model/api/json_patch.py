@@ -7,7 +7,7 @@ fix is what the user then gets in a `kubectl patch` command. An "API value" is a
 
 import copy
 from collections.abc import Iterable, Iterator, Mapping
-from typing import Any, TypeVar
+from typing import Any
 
 import msgspec
 
@@ -16,7 +16,6 @@ from kschedx.model.api.meta import ObjectMeta, Struct
 
 Operation = Mapping[str, Any]
 """One operation of a patch, such as {"op": "replace", "path": "/spec/replicas", "value": 3}."""
-T = TypeVar("T", bound=Struct)
 
 
 def json_patch(before: Struct, after: Struct, path: str = "") -> tuple[Operation, ...]:
@@ -177,12 +176,12 @@ def patched_document(document: Any, patch: Iterable[Operation]) -> Any:
                     parent.insert(key, value)
                 else:
                     parent[key] = value
-    except (LookupError, ValueError):
+    except LookupError, ValueError:
         return None
     return document
 
 
-def apply_patch(value: T, patch: Iterable[Operation]) -> T:
+def apply_patch[T: Struct](value: T, patch: Iterable[Operation]) -> T:
     """Return a copy of an API value with the patch applied; unchanged if a path is missing."""
     document = patched_document(as_document(value), patch)
     if document is None:
@@ -190,7 +189,7 @@ def apply_patch(value: T, patch: Iterable[Operation]) -> T:
     return with_facts_of(value, msgspec.convert(document, type(value)))
 
 
-def with_facts_of(source: Any, converted: T) -> T:
+def with_facts_of[T: Struct](source: Any, converted: T) -> T:
     """Give back its facts to a value that was converted from the document of `source`."""
     if isinstance(converted, ObjectMeta):
         return msgspec.structs.replace(converted, facts=source.facts)

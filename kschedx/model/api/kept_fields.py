@@ -72,8 +72,10 @@ def completed(partial: Any, written: Any) -> Any:
         fields = ((key, completed(partial.get(key), written.get(key))) for key in written | partial)
         return {key: value for key, value in fields if value is not None}
     if isinstance(partial, list) and isinstance(written, list) and has_fields(written):
-        are_same_items = len(partial) == len(written) and all(map(_is_same_item, partial, written))
-        return list(map(completed, partial, written)) if are_same_items else written
+        are_same_items = len(partial) == len(written) and all(
+            map(_is_same_item, partial, written, strict=False)
+        )
+        return list(map(completed, partial, written, strict=False)) if are_same_items else written
     return partial
 
 

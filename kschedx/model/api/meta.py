@@ -8,7 +8,7 @@ Differences: only fields that affect scheduling; unknown fields are ignored.
 """
 
 from functools import lru_cache
-from typing import TYPE_CHECKING, Any, ClassVar, Final, Protocol, TypeVar
+from typing import TYPE_CHECKING, Any, ClassVar, Final, Protocol
 
 import msgspec
 
@@ -109,10 +109,7 @@ class HasMetadata(Protocol):
     def metadata(self) -> ObjectMeta: ...
 
 
-M = TypeVar("M", bound=HasMetadata)
-
-
-def with_facts(item: M, facts: ObjectFacts | None = None, /, **changes: Any) -> M:
+def with_facts[M: HasMetadata](item: M, facts: ObjectFacts | None = None, /, **changes: Any) -> M:
     """Return a copy with some facts changed, as in `with_facts(template, is_draft=True)`.
 
     If `facts` is given, it first replaces all that the item had.

@@ -7,7 +7,7 @@ Upstream: kube-scheduler config/v1/types_pluginargs.go (v0.35.4).
 """
 
 from collections.abc import Mapping
-from typing import Annotated, Any, Final, TypeVar
+from typing import Annotated, Any, Final
 
 import msgspec
 
@@ -86,9 +86,6 @@ class PodTopologySpreadArgs(PluginArgs, frozen=True, kw_only=True):
     default_constraints: tuple[TopologySpreadConstraint, ...] = ()
 
 
-T = TypeVar("T", bound=PluginArgs)
-
-
 def invalid_args_error(plugin: str, problem: str) -> KschedxError:
     """Return an error that says why kube-scheduler would reject a plugin's arguments."""
     return KschedxError(
@@ -98,7 +95,7 @@ def invalid_args_error(plugin: str, problem: str) -> KschedxError:
     )
 
 
-def read_args(kind: type[T], plugin: str, args: Mapping[str, Any]) -> T:
+def read_args[T: PluginArgs](kind: type[T], plugin: str, args: Mapping[str, Any]) -> T:
     """Decode the arguments of a plugin. Raises KschedxError for wrong types and unknown fields."""
     # A null counts as an unset field, which gets its default.
     non_null_args = {name: value for name, value in args.items() if value is not None}

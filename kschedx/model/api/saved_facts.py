@@ -230,7 +230,7 @@ class RequiredObject(Struct, frozen=True):
         return self.is_for_images or self.may_be_replaced
 
     @property
-    def without_key(self) -> "RequiredObject":
+    def without_key(self) -> RequiredObject:
         """A requirement for the same ConfigMap or Secret, but for no particular key."""
         return RequiredObject(self.kind, self.name)
 

@@ -204,7 +204,7 @@ class Selector:
                 return False
         return True
 
-    def combine(self, other: "Selector") -> "Selector":
+    def combine(self, other: Selector) -> Selector:
         """Return a selector that requires both this one and `other`. Upstream: Selector.Add."""
         if self.requirements is None or other.requirements is None:
             return NOTHING

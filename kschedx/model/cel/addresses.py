@@ -57,7 +57,8 @@ def _parse_ip(text: str) -> _Address:
     except ValueError:
         address = None
     # Unlike Python, Kubernetes rejects a zone ("fe80::1%eth0") and an IPv4-mapped IPv6 address.
-    if address is None or "%" in text or (address.version == 6 and address.ipv4_mapped):  # noqa: PLR2004
+    is_mapped = isinstance(address, IPv6Address) and address.ipv4_mapped is not None
+    if address is None or "%" in text or is_mapped:
         raise EvaluationError(
             f"IP Address {go_quote(text)} parse error during conversion from string"
         )
@@ -71,7 +72,7 @@ def _parse_network(text: str) -> _Network:
         is_plain_number = length.isascii() and length.isdecimal() and str(int(length)) == length
         network = ip_interface(text).network if slash and is_plain_number else None
         _parse_ip(address)  # raises for the addresses that only Kubernetes rejects
-    except (ValueError, EvaluationError):
+    except ValueError, EvaluationError:
         network = None
     if network is None:
         raise EvaluationError("network address parse error during conversion from string")

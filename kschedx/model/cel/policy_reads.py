@@ -74,7 +74,7 @@ def _reads_of(
             scope[f"variables.{name}"] = finder.fields_of(_parsed(expression), scope)
         for expression in expressions:
             finder.read(_parsed(expression), scope)
-    except (NotEvaluatedError, RecursionError):
+    except NotEvaluatedError, RecursionError:
         return None
     return frozenset(finder.reads)
 

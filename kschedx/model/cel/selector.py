@@ -14,10 +14,10 @@ Differences: before 1.38, list attributes (off by default) have no value.
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
-from functools import lru_cache, partial
+from functools import cached_property, lru_cache, partial
 from typing import TYPE_CHECKING, Final
 
-from kschedx.base.record import Record, cached_property, field
+from kschedx.base.record import Record, field
 from kschedx.model.api.devices import Device as PublishedDevice
 from kschedx.model.api.devices import DeviceAttribute
 from kschedx.model.cel.errors import (

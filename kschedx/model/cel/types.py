@@ -130,7 +130,7 @@ class Bindings:
         If they match, type variables are bound accordingly. Otherwise the bindings stay unchanged.
         """
         saved_bindings = dict(self.bound_types)
-        if len(wanted) == len(given) and all(map(self._is_assignable, given, wanted)):
+        if len(wanted) == len(given) and all(map(self._is_assignable, given, wanted, strict=False)):
             return True
         self.bound_types = saved_bindings
         return False
@@ -154,7 +154,7 @@ class Bindings:
             return wanted.name == "type"
         if given.name != wanted.name or len(given.parameters) != len(wanted.parameters):
             return False
-        return all(map(self._is_assignable, given.parameters, wanted.parameters))
+        return all(map(self._is_assignable, given.parameters, wanted.parameters, strict=False))
 
     def _try_to_bind(self, kind: Type, variable: Type) -> tuple[bool, bool]:
         """Try to bind a type variable to the type `kind`.
@@ -203,4 +203,6 @@ def _is_less_specific(first: Type, second: Type) -> bool:
     if second.is_variable or is_dynamic(second):
         return False
     same_shape = first.name == second.name and len(first.parameters) == len(second.parameters)
-    return same_shape and all(map(_is_less_specific, first.parameters, second.parameters))
+    return same_shape and all(
+        map(_is_less_specific, first.parameters, second.parameters, strict=False)
+    )

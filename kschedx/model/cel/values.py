@@ -356,7 +356,9 @@ def equal(a: object, b: object) -> bool:
     if kind in _NUMBER_TYPES:
         return type(b) in _NUMBER_TYPES and a == b
     if kind is list and isinstance(a, list):
-        return isinstance(b, list) and len(a) == len(b) and all(map(_items_equal, a, b))
+        return (
+            isinstance(b, list) and len(a) == len(b) and all(map(_items_equal, a, b, strict=False))
+        )
     if isinstance(a, dict):
         if not isinstance(b, dict) or len(a) != len(b):
             return False
@@ -365,7 +367,7 @@ def equal(a: object, b: object) -> bool:
     if isinstance(a, Optional):
         if not isinstance(b, Optional) or len(a.content) != len(b.content):
             return False
-        return all(map(equal, a.content, b.content))
+        return all(map(equal, a.content, b.content, strict=False))
     # For a quantity or a version, comparing with another type is an error, except with null.
     if isinstance(a, Quantity) and b is not None:
         if not isinstance(b, Quantity) or b.computed:

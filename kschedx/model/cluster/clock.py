@@ -105,7 +105,7 @@ class Timing(Record):
     """Seconds without a change after which the simulation ends; None to run all events."""
 
     @property
-    def less_favourable(self) -> "Timing":
+    def less_favourable(self) -> Timing:
         """A pessimistic timing, for checking whether a result depends on the assumed delays.
 
         Pods take twice as long to start. They stop at once, unless `stop_seconds` is set.
@@ -174,7 +174,7 @@ class Calendar(Record):
             return None
         try:
             return int((datetime.fromisoformat(timestamp) - self.start).total_seconds())
-        except (ValueError, TypeError):
+        except ValueError, TypeError:
             return None
 
 
@@ -244,7 +244,7 @@ def whole_seconds_between(earlier: str | None, later: str | None) -> int | None:
     """
     try:
         elapsed = datetime.fromisoformat(later or "") - datetime.fromisoformat(earlier or "")
-    except (ValueError, TypeError):
+    except ValueError, TypeError:
         return None
     return max(0, int(elapsed.total_seconds()))
 

@@ -120,5 +120,5 @@ def undoes_patches(kind: str, value: Any) -> bool | None:
     read = next((rule.read for rule in DRIFT_RULES.values() if rule.kind == kind), None)
     try:
         return read(value["spec"]) if read else None
-    except (AttributeError, KeyError):  # the spec is missing or malformed
+    except AttributeError, KeyError:  # the spec is missing or malformed
         return None

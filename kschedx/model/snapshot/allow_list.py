@@ -11,7 +11,7 @@ The tables come first. `Rewriter` then applies one function per category to a wh
 
 from collections.abc import Callable, Iterable, Mapping
 from functools import cache
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 import msgspec.inspect as types
 
@@ -68,9 +68,6 @@ from kschedx.model.snapshot.custom_resources import (
     change_pod_setting,
 )
 from kschedx.model.snapshot.texts import TextCategory
-
-T = TypeVar("T", bound=Struct)
-
 
 _FIELDS_BY_CATEGORY: Final[Mapping[TextCategory, str]] = {
     TextCategory.ADDRESS: """
@@ -404,7 +401,7 @@ class Rewriter:
         self._fields_by_class: dict[Any, tuple[tuple[str, Conversion], ...]] = {}
         """The cache of `_fields_to_convert`."""
 
-    def __call__(self, item: T) -> T:
+    def __call__[T: Struct](self, item: T) -> T:
         """Return the rewritten object. Raises KeyError for a string field without a category."""
         new_values = {}
         if isinstance(item, CustomResource):  # its spec has no declared type, only plain values

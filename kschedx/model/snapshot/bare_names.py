@@ -5,7 +5,7 @@ replaced by a *full name* such as "deploy/shop/web": kind, namespace and name.
 """
 
 from collections.abc import Iterable, Sequence
-from typing import Final, TypeVar
+from typing import Final
 
 from kschedx.model.api.core import Namespace
 from kschedx.model.api.meta import Object
@@ -15,7 +15,6 @@ from kschedx.model.api.workloads.job import CronJob
 from kschedx.model.snapshot.kinds import BY_TYPE, WORKLOAD_WORDS, WORKLOADS, find_kind
 from kschedx.model.snapshot.snapshot import Snapshot, key_of
 
-Item = TypeVar("Item", bound=Object)
 KindGroups = Sequence[Sequence[type[Object]]]
 """Groups of kinds, in the order in which they are searched for a name."""
 
@@ -62,7 +61,7 @@ def _has_owner_of_same_name(item: Object) -> bool:
     return any(owner.name == item.name for owner in item.metadata.owner_references)
 
 
-def matches_by_name(
+def matches_by_name[Item: Object](
     snapshot: Snapshot, items: Iterable[Item], name: str, namespace: str | None
 ) -> list[Item]:
     """Return the items that have this name and are in this namespace.

@@ -65,7 +65,7 @@ def _parse_status(text: str) -> AutoscalerStatus | None:
         if not isinstance(value, dict) or not any(key in value for key in _TELLTALE_KEYS):
             return None
         status = convert(value, AutoscalerStatus)
-    except (KschedxError, WrongTypeError):
+    except KschedxError, WrongTypeError:
         return None
     return replace(
         status,
@@ -84,7 +84,7 @@ def _in_utc(text: str) -> str:
     date, time, offset = match.groups()
     try:
         moment = datetime.fromisoformat(f"{date}T{time}{offset or 'Z'}").astimezone(UTC)
-    except (ValueError, OverflowError):
+    except ValueError, OverflowError:
         return ""
     return f"{moment.replace(tzinfo=None).isoformat()}Z"
 

@@ -8,14 +8,14 @@ Upstream: `kubectl api-resources` (1.35).
 """
 
 from collections.abc import Mapping
-from functools import partial
+from functools import cached_property, partial
 from typing import Any, Final
 from urllib.parse import quote
 
 from kschedx.base.caching import LazyDict
 from kschedx.base.deferred import DeferredClass
 from kschedx.base.errors import UsageError
-from kschedx.base.record import Record, cached_property
+from kschedx.base.record import Record
 from kschedx.base.similar import closest_names, did_you_mean
 from kschedx.model.api import optional
 from kschedx.model.api.cluster_autoscaler import STATUS_CONFIG_MAP

@@ -45,7 +45,7 @@ def parse_settings(text: str) -> KueueSettings | None:
         if not isinstance(document, dict):
             return None
         settings = convert(document, KueueSettings)
-    except (KschedxError, WrongTypeError):
+    except KschedxError, WrongTypeError:
         return None
     pods_ready = settings.wait_for_pods_ready
     if str(document.get("apiVersion")).endswith("/v1beta1"):

@@ -90,7 +90,7 @@ def _decode_original(original: Original | msgspec.Raw) -> _DecodedObject:
         if isinstance(original, dict):
             return msgspec.convert(original, _DecodedObject)
         return msgspec.json.decode(original, type=_DecodedObject)
-    except (msgspec.DecodeError, RecursionError):
+    except msgspec.DecodeError, RecursionError:
         return _DecodedObject()
 
 
@@ -169,7 +169,7 @@ def _is_after_joining(time: str, node: Object) -> bool:
     try:
         created = datetime.fromisoformat(node.metadata.creation_timestamp or "")
         return datetime.fromisoformat(time) - created > _JOINING_PERIOD
-    except (ValueError, TypeError):
+    except ValueError, TypeError:
         return False
 
 

@@ -13,7 +13,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Callable, Collection, Iterable, Mapping
 from functools import cache
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 from msgspec import DecodeError, json
 from msgspec.structs import force_setattr
@@ -31,7 +31,6 @@ CLUSTER_SCOPED: Final = frozenset(
     kind.name for kind in (*kinds.ALL, *kinds.LINK_ENDS) if not kind.namespaced
 )
 
-T = TypeVar("T", bound=Object)
 Original = bytes | dict[str, Any]
 """An object with all its fields as it was read: raw JSON or plain values."""
 Rights = frozenset[tuple[str, str]]
@@ -43,7 +42,7 @@ def key_of(item: Object) -> str:
     return item.name if item.kind_name in CLUSTER_SCOPED else f"{item.namespace}/{item.name}"
 
 
-def with_annotation(item: T, key: str, value: str) -> T:
+def with_annotation[T: Object](item: T, key: str, value: str) -> T:
     """Return the object with one more annotation."""
     annotations = {**item.metadata.annotations, key: value}
     return replace(item, metadata=replace(item.metadata, annotations=annotations))
@@ -53,7 +52,7 @@ def decode_original(original: Original | None) -> dict[str, Any] | None:
     """Return an original as plain dicts and lists; None if it is absent or unreadable."""
     try:
         return original if isinstance(original, dict | None) else json.decode(original)
-    except (DecodeError, RecursionError):  # such as a number that no API server accepts
+    except DecodeError, RecursionError:  # such as a number that no API server accepts
         return None
 
 
@@ -69,7 +68,9 @@ def _unknown_by_kind(
     return by_kind
 
 
-def in_namespace(kind: type[T], items: Mapping[str, T], namespace: str) -> Mapping[str, T]:
+def in_namespace[T: Object](
+    kind: type[T], items: Mapping[str, T], namespace: str
+) -> Mapping[str, T]:
     """Return the `items` in a namespace, by key. `items` are a snapshot's objects of `kind`."""
     # An Overlay is a few changes on top of a base mapping, whose grouping is cached.
     if isinstance(items, Overlay):
@@ -332,17 +333,17 @@ class Snapshot(Record):
         namespaces = self.all(Namespace)
         return bool(name and namespaces) and name not in namespaces and self.covers(name)
 
-    def all(self, kind: type[T]) -> Mapping[str, T]:
+    def all[T: Object](self, kind: type[T]) -> Mapping[str, T]:
         """Return all objects of a kind by key; empty if there are none or the kind was not read."""
         return self.objects.get(kind, {})  # type: ignore[return-value]
 
-    def get(self, kind: type[T], key: str) -> T | None:
+    def get[T: Object](self, kind: type[T], key: str) -> T | None:
         return self.all(kind).get(key)
 
-    def in_namespace(self, kind: type[T], namespace: str) -> Mapping[str, T]:
+    def in_namespace[T: Object](self, kind: type[T], namespace: str) -> Mapping[str, T]:
         return in_namespace(kind, self.all(kind), namespace)
 
-    def unstored_objects(self, kind: type[T]) -> dict[str, T]:
+    def unstored_objects[T: Object](self, kind: type[T]) -> dict[str, T]:
         """Return a kind's objects that no API server has stored, such as those of manifests."""
         items = {} if self.is_from_api_server else self.all(kind)
         return {key: item for key, item in items.items() if not item.metadata.uid}

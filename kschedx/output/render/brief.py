@@ -127,7 +127,7 @@ def render_proof(report: BriefReport, pointer: str) -> str:
     for name in path:
         try:
             value = value[int(name)] if isinstance(value, list) else value[name]
-        except (KeyError, IndexError, ValueError, TypeError):
+        except KeyError, IndexError, ValueError, TypeError:
             raise KschedxError(
                 "no-such-proof",
                 f"this answer has no proof {pointer[:80]!r}",

@@ -9,7 +9,7 @@ from __future__ import annotations
 import enum
 from collections.abc import Callable, Mapping
 from contextlib import suppress
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 from kschedx.base.record import Record, replace
 from kschedx.base.words import printable
@@ -18,13 +18,11 @@ from kschedx.model.cluster.wording.command_line import (
     CommandLine,
 )
 
-Value = TypeVar("Value")
-Part = TypeVar("Part")
 _SCALAR_TYPES: Final = frozenset({type(None), bool, int, float})
 """The types whose values are always returned unchanged."""
 
 
-def printable_report(report: Value) -> Value:
+def printable_report[Value](report: Value) -> Value:
     """Return the report with every control character in its texts made visible.
 
     Names, labels and messages are untrusted, because anyone who can create objects in the cluster
@@ -41,7 +39,9 @@ def _printable_text(text: str) -> str:
     return text.with_calls(lambda call: Call(call.program, tuple(map(printable, call.arguments))))
 
 
-def replace_parts(report: Value, kind: type[Part], change: Callable[[Part], Part]) -> Value:
+def replace_parts[Value, Part](
+    report: Value, kind: type[Part], change: Callable[[Part], Part]
+) -> Value:
     """Return the report with `change` applied to every value of type `kind`, at any depth."""
     unchanged_texts: set[str] = set()
 

@@ -6,9 +6,6 @@ report to an `OnSettled` callback, and says with `Settled` how much of it is fin
 
 import enum
 from collections.abc import Callable
-from typing import TypeAlias, TypeVar
-
-R = TypeVar("R")
 
 
 class Settled(enum.IntEnum):
@@ -22,7 +19,7 @@ class Settled(enum.IntEnum):
     """The sentences on what happens if nobody acts."""
 
 
-OnSettled: TypeAlias = Callable[[R, Settled], None]
+type OnSettled[R] = Callable[[R, Settled], None]
 """A callback that takes an unfinished report, and the last part of it that is final.
 
 A command does the same work whether or not the callback shows anything.

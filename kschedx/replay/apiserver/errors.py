@@ -52,7 +52,7 @@ class Objection(Enum):
     FOREIGN_OBJECT = auto()
     FORCED_REPLACEMENT = auto()
 
-    def of(self, *details: Hashable) -> "RefusalSubject":
+    def of(self, *details: Hashable) -> RefusalSubject:
         return RefusalSubject(self, details)
 
 

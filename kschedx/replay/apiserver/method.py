@@ -43,7 +43,7 @@ class ApplyMode(Enum):
     """The mode of Flux: the request is checked as a server-side one, but merged as last time."""
 
     @classmethod
-    def of(cls, *, server_side: bool | None) -> "ApplyMode":
+    def of(cls, *, server_side: bool | None) -> ApplyMode:
         """Return the mode for the option --server-side, which is None if it is not stated."""
         if server_side is None:
             return cls.AS_LAST_TIME
@@ -77,7 +77,7 @@ class WriteMethod(Record, kw_only=True):
     """Whether a pipeline may still replace variables and decrypt values in the manifest."""
     added_metadata: Value | None = None
     """The "labels" and "annotations" that the tool adds. They are only used for a dry run."""
-    dry_run_method: "WriteMethod | None" = None
+    dry_run_method: WriteMethod | None = None
     """The method for a dry run on the real server; None to use this method.
 
     A dry run sometimes has to be sent differently to have the effect of the real request.

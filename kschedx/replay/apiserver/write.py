@@ -203,7 +203,7 @@ class Write(Record):
 class Stored(Write):
     """A creation or an update that the server accepts, or is not known to refuse."""
 
-    def unless_refused(self) -> "Stored | Refused":
+    def unless_refused(self) -> Stored | Refused:
         """Return this write, or the same as `Refused` if its validation has a refusal."""
         return Refused(*astuple(self)) if self.validation.refusals else self
 

@@ -5,8 +5,9 @@ asked first, and the model of the second is only built when it is needed.
 """
 
 from collections.abc import Callable, Iterator, Sequence
+from functools import cached_property
 
-from kschedx.base.record import cached_property, replace
+from kschedx.base.record import replace
 from kschedx.model.api.node import Node
 from kschedx.model.api.pod import Pod
 from kschedx.model.cluster.views.cluster_view import ClusterView

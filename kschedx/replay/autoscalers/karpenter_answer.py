@@ -10,11 +10,11 @@ got no node. A NodePool is in `skip_reason_by_pool` if it is unusable for all po
 """
 
 from collections.abc import Iterator, Mapping, Sequence
-from functools import partial
+from functools import cached_property, partial
 from itertools import takewhile
 
 from kschedx.base.caching import cached_for_last
-from kschedx.base.record import Record, cached_property, replace
+from kschedx.base.record import Record, replace
 from kschedx.base.words import OnProgress, no_progress
 from kschedx.base.work import extra_work_limit
 from kschedx.model.api.karpenter import READY_CONDITIONS, NodePool, NodePoolCondition

@@ -9,10 +9,11 @@ Pending or where it would run. A *verdict* is one plugin's reasons for not accep
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Mapping
+from functools import cached_property
 from typing import TYPE_CHECKING, Final
 
 from kschedx.base.published import published
-from kschedx.base.record import Record, cached_property, field
+from kschedx.base.record import Record, field
 from kschedx.base.words import join_names
 from kschedx.model.api.label_syntax import join_errors
 from kschedx.model.cluster.views.pod_view import PodView

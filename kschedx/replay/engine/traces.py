@@ -23,11 +23,12 @@ from collections.abc import (
     Sequence,
     ValuesView,
 )
+from functools import cached_property
 from itertools import chain, count, islice
 from operator import itemgetter
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
-from kschedx.base.record import Record, cached_property
+from kschedx.base.record import Record
 from kschedx.model.cluster.views.node_view import NodeView
 from kschedx.replay.engine.causes.cause import FITS, NOT_CHECKED, Cause, FilterResult
 from kschedx.replay.engine.causes.room import InsufficientResource
@@ -84,10 +85,6 @@ class NodeTrace(Record):
     def outcome(self) -> FilterResult:
         first = self.reported_verdict
         return FITS if first is None else first.outcome
-
-
-T = TypeVar("T")
-C = TypeVar("C", bound=Cause)
 
 
 class AlikeNodes(Record, dict=True, eq=False):
@@ -245,7 +242,7 @@ class Traces(Mapping[str, NodeTrace]):
                     by_resource.setdefault(cause.resource, {}).update(group.cause_at(index))
         return by_resource
 
-    def example_causes(self, kind: type[C]) -> list[C]:
+    def example_causes[C: Cause](self, kind: type[C]) -> list[C]:
         """Return the causes of this type on the first node of each group."""
         return [c for group in self.alike for c in group.first_trace.causes if isinstance(c, kind)]
 
@@ -272,7 +269,7 @@ class Traces(Mapping[str, NodeTrace]):
 
         return sorted(chain(*map(split, self.alike)), key=lambda group: group.positions[0])
 
-    def merge(self, parts: Sequence[tuple[AlikeNodes, Mapping[str, T]]]) -> Mapping[str, T]:
+    def merge[T](self, parts: Sequence[tuple[AlikeNodes, Mapping[str, T]]]) -> Mapping[str, T]:
         """Merge pairs of (group, value by node name) into one mapping in the cluster's order."""
         if len(parts) == 1:
             _, values = parts[0]

@@ -372,5 +372,5 @@ def _epoch_seconds(timestamp: str | None) -> float:
     try:
         time = datetime.fromisoformat(timestamp or "")
         return time.replace(tzinfo=time.tzinfo or UTC).timestamp()
-    except (ValueError, OverflowError):
+    except ValueError, OverflowError:
         return 0.0

@@ -12,7 +12,7 @@ from __future__ import annotations
 
 from bisect import insort
 from collections.abc import Callable, Hashable, Iterable, Mapping
-from typing import Any, TypeVar
+from typing import Any
 
 from kschedx.model.api.kueue import ClusterQueue, KueueSettings, KueueWorkload, ResourceFlavorSpec
 from kschedx.replay.kueue.quota import QuotaNode, slot_of
@@ -26,7 +26,6 @@ from kschedx.replay.kueue.results import (
     WorkloadEviction,
 )
 
-T = TypeVar("T")
 FlavorStarts = Mapping[tuple[int, str], int]
 """The index of the flavor at which to continue a search, by pod set index and resource.
 
@@ -236,7 +235,7 @@ class CohortTree:
         """The number of scheduling cycles that have run."""
         self._cache: dict[Hashable, Any] = {}
 
-    def cached(self, key: Hashable, compute: Callable[[], T]) -> T:
+    def cached[T](self, key: Hashable, compute: Callable[[], T]) -> T:
         """Return the result of `compute`, cached under `key` until `clear_cache` is called."""
         if key not in self._cache:
             self._cache[key] = compute()

@@ -12,9 +12,8 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterable
-from functools import cache
+from functools import cache, cached_property
 
-from kschedx.base.record import cached_property
 from kschedx.model.api.kueue import ClusterQueueSpec, CohortSpec
 from kschedx.model.api.quantity import CPU, to_milli, to_nano, to_whole_units
 from kschedx.replay.kueue.results import Slot, Usage

@@ -8,11 +8,10 @@ and the indexes of an earlier one. What a single simulation changes is in its `W
 import copy
 import sys
 from collections.abc import Mapping
-from functools import lru_cache
+from functools import cached_property, lru_cache
 from types import MappingProxyType
 from typing import Final, Self
 
-from kschedx.base.record import cached_property
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.release import Release
 from kschedx.model.cluster.scheduling.accounting import Accounting

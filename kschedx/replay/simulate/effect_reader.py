@@ -11,10 +11,11 @@ does, or if the pod's own controller does. A pod is `active` unless it has finis
 import math
 from collections import Counter
 from collections.abc import Collection, Iterable, Mapping, Sequence
+from functools import cached_property
 from itertools import pairwise
 from typing import Final, Self
 
-from kschedx.base.record import Record, cached_property
+from kschedx.base.record import Record
 from kschedx.model.api.policy import PodDisruptionBudget
 from kschedx.model.cluster.clock import Seconds
 from kschedx.model.cluster.wording.references import ObjectName

@@ -13,8 +13,9 @@ not terminating already), the keys of all pods that could have been chosen ("equ
 
 from collections import Counter
 from collections.abc import Container, Iterable, Iterator, Mapping, Sequence
+from functools import cached_property
 
-from kschedx.base.record import Record, cached_property, replace
+from kschedx.base.record import Record, replace
 from kschedx.model.api.core import ConfigMap
 from kschedx.model.api.karpenter import NodePool
 from kschedx.model.api.node import Node

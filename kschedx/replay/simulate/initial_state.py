@@ -9,11 +9,11 @@ simulation, and a pod's key is its "namespace/name".
 from __future__ import annotations
 
 from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
-from functools import cache
+from functools import cache, cached_property
 from typing import Any, Final
 
 from kschedx.base.caching import LazyDict
-from kschedx.base.record import Record, cached_property, field, replace
+from kschedx.base.record import Record, field, replace
 from kschedx.model.api.event import Event
 from kschedx.model.api.lease import Lease
 from kschedx.model.api.meta import Object

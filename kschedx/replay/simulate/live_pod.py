@@ -4,7 +4,9 @@ A `LivePod` is immutable: when a simulated pod is bound, becomes Ready or is del
 replaces the old one. Times are seconds since the start of the simulation.
 """
 
-from kschedx.base.record import Record, cached_property
+from functools import cached_property
+
+from kschedx.base.record import Record
 from kschedx.model.api.numbers import parse_integer
 from kschedx.model.api.pod import DELETION_COST_ANNOTATION, Pod
 from kschedx.model.api.workloads.workload import REVISION_LABEL

@@ -24,7 +24,7 @@ from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field
 from enum import Enum, auto
 from itertools import islice
-from typing import Final, Generic, Protocol, TypeVar
+from typing import Final, Protocol
 
 from kschedx.base.record import Record
 from kschedx.base.work import extra_work_limit
@@ -236,10 +236,7 @@ class Run(Protocol):
     def succeeds(self) -> bool: ...
 
 
-R = TypeVar("R", bound=Run)
-
-
-class Exploration(Record, Generic[R]):
+class Exploration[R: Run](Record):
     """The result of a search through orders of events, with its worst and best simulation."""
 
     worst: R
@@ -266,7 +263,7 @@ def work_share_for_cluster(nodes: int) -> float:
     return max(1, _MANY_NODES / max(nodes, 1))
 
 
-def explore(
+def explore[R: Run](
     simulate: Callable[[Choices], R],
     order: str = "both",
     max_runs: int = MAX_RUNS,

@@ -15,11 +15,11 @@ pod whose fate is unknown is tried on each node where it could be in the way.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from functools import partial
+from functools import cached_property, partial
 from itertools import pairwise
 from typing import Any, Self
 
-from kschedx.base.record import Record, cached_property, field, replace
+from kschedx.base.record import Record, field, replace
 from kschedx.base.words import join_few_names
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.workloads.rollable import Rollable

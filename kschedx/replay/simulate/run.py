@@ -9,9 +9,9 @@ open, `Choices` decides, so one call simulates one possible order.
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from functools import partial
+from functools import cached_property, partial
 
-from kschedx.base.record import Record, cached_property, replace
+from kschedx.base.record import Record, replace
 from kschedx.base.work import work_done
 from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod

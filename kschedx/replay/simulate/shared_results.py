@@ -9,9 +9,7 @@ from the earlier simulation's list instead of computing them again.
 from __future__ import annotations
 
 from collections.abc import Callable, Hashable, Sequence
-from typing import Any, Final, TypeVar
-
-T = TypeVar("T")
+from typing import Any, Final
 
 _MAX_SIZE: Final = 4_000_000
 """The limit for the results that one simulation keeps, times the nodes of its cluster."""
@@ -29,7 +27,7 @@ class SharedResults:
         self._count_at_choice: list[int] = []
         """For each choice of this simulation, the number of results that came before it."""
 
-    def get(self, question: Hashable, compute: Callable[[], T], nodes: int) -> T:
+    def get[T](self, question: Hashable, compute: Callable[[], T], nodes: int) -> T:
         """Return the earlier simulation's result for `question` if it applies, or else `compute()`.
 
         `compute` must not call this method or make a choice. `nodes` is the number of nodes in the

@@ -7,11 +7,10 @@ pod object, its controller, and the seconds at which it was created and became R
 
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
-from functools import cache
+from functools import cache, cached_property
 from typing import Final
 
 from kschedx.base.caching import LazyDict
-from kschedx.base.record import cached_property
 from kschedx.model.api.pod import Pod
 from kschedx.model.cluster.clock import Calendar, Seconds
 from kschedx.model.cluster.status.readiness import ready_since

@@ -10,9 +10,9 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable, Hashable
-from typing import Any, TypeVar
+from functools import cached_property
+from typing import Any
 
-from kschedx.base.record import cached_property
 from kschedx.base.work import Units, charge_work, stop_if_out_of_work
 from kschedx.model.api.node import Node
 from kschedx.model.api.pod import Pod
@@ -35,8 +35,6 @@ from kschedx.replay.simulate.starts import StartChecks
 from kschedx.replay.simulate.sync_queue import SyncQueue
 from kschedx.replay.simulate.unready_pods import Recovery
 from kschedx.replay.simulate.webhook_endpoints import WebhookEndpoints
-
-T = TypeVar("T")
 
 
 class WorldState:
@@ -255,7 +253,7 @@ class WorldState:
         """
         return self.initial.budgets
 
-    def cached_across_runs(self, subject: Hashable, compute: Callable[[], T]) -> T:
+    def cached_across_runs[T](self, subject: Hashable, compute: Callable[[], T]) -> T:
         """Return `compute()`, or reuse its result from an earlier simulation of the same change.
 
         A change is simulated in several orders of events, which are identical up to their first

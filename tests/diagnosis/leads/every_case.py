@@ -33,7 +33,7 @@ class Case(NamedTuple):
     def of_kind(self, kind: str) -> list[Raw]:
         return [item for item in self.items if item["kind"] == kind]
 
-    def plus(self, *items: Raw) -> "Case":
+    def plus(self, *items: Raw) -> Case:
         return self._replace(items=[*self.items, *items])
 
 

@@ -78,7 +78,9 @@ def node_comes(scale_up, pods, ends):
     if scale_up["adds"] is False:
         return Answer(_rank([not each for each in triggered]), "denied, but one comes")
     on_new = [any(end[pod]["placed"] not in ("", "existing") for pod in pods) for end in ends]
-    return Answer(_rank(list(map(max, triggered, on_new))), "promised, but none comes")
+    return Answer(
+        _rank(list(map(max, triggered, on_new, strict=False))), "promised, but none comes"
+    )
 
 
 def as_many(outcome, pods, ends):

@@ -65,7 +65,7 @@ class Api:
                 answer = self._connection.getresponse()
                 said = answer.read()  # for an unknown path it is plain text
                 return answer.status, json.loads(said) if said.startswith(b"{") else {}
-            except (OSError, http.client.HTTPException):
+            except OSError, http.client.HTTPException:
                 self.close()
                 if not again:
                     raise

@@ -47,7 +47,7 @@ class Cluster(NamedTuple):
         return [
             host
             for host in filter(workload.allows, self.nodes)
-            if all(map(int.__le__, workload.requests, self.free(host)))
+            if all(map(int.__le__, workload.requests, self.free(host), strict=False))
         ]
 
 

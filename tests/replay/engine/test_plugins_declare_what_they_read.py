@@ -27,7 +27,7 @@ class Rows(FilterPlugin):
     name: ClassVar[str] = "Rows"
 
     @classmethod
-    def from_args(cls, args: Mapping[str, Any], release: Release) -> "Rows":
+    def from_args(cls, args: Mapping[str, Any], release: Release) -> Rows:
         return cls()
 
     def prepare(self, pod: PodView, cluster: ClusterView) -> Prepared:

@@ -7,10 +7,11 @@ the proof.
 """
 
 from collections.abc import Iterator, Mapping
+from functools import cached_property
 from typing import TYPE_CHECKING, Any, Final
 
 from kschedx.advice.remedies.corrections.change_parts import ChangePart
-from kschedx.base.record import Record, cached_property
+from kschedx.base.record import Record
 from kschedx.changes.detection import suspects
 from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.verdicts.origin import SuspectField
@@ -139,7 +140,7 @@ class FaultLocation(Record, dict=True):
             [name for name, _ in self.issue.refused_fields] if isinstance(self.issue, Risk) else []
         )
 
-    def _rollouts_at_risk(self) -> Iterator["RolloutAnalysis"]:
+    def _rollouts_at_risk(self) -> Iterator[RolloutAnalysis]:
         for rollout in self.result.rollouts:
             if rollout.name in self.issue.objects:
                 yield rollout

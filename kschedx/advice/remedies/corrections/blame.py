@@ -12,11 +12,12 @@ of the field: the effect of a SIMULATED one is simulated, and an INERT one does 
 
 from bisect import bisect_left
 from collections.abc import Callable, Iterable, Sequence
+from functools import cached_property
 from typing import TYPE_CHECKING, Final
 
 from kschedx.advice.remedies.corrections.at_fault import FaultLocation
 from kschedx.advice.remedies.corrections.change_parts import ChangePart
-from kschedx.base.record import Record, cached_property, field
+from kschedx.base.record import Record, field
 from kschedx.base.work import Units, charge_ahead
 from kschedx.changes.deploy.kind_roles import KindRole, role_of
 from kschedx.changes.deploy.treatments import Treatment
@@ -119,7 +120,7 @@ class CorrectableChange(Record, dict=True):
     def assess_with(
         self,
         corrections: Sequence[FieldCorrection],
-        patches: Sequence["ObjectPatch"] = (),
+        patches: Sequence[ObjectPatch] = (),
         *,
         in_all_orders: bool,
     ) -> ChangeResult:

@@ -149,7 +149,7 @@ def _only_differences(old: Any, new: Any) -> tuple[Any, Any]:
     if old == new:
         return old, new
     if isinstance(old, list) and isinstance(new, list) and len(old) == len(new):
-        items = list(map(_only_differences, old, new))
+        items = list(map(_only_differences, old, new, strict=False))
         return [item for item, _ in items], [item for _, item in items]
     if not (isinstance(old, dict) and isinstance(new, dict)):
         return old, new

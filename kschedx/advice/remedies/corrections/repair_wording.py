@@ -5,6 +5,7 @@ a diff for each manifest of the change, and a command for each object outside it
 """
 
 from collections.abc import Sequence
+from functools import cached_property
 from itertools import takewhile
 from typing import Any, Final
 
@@ -23,7 +24,7 @@ from kschedx.advice.remedies.corrections.object_patches import (
 )
 from kschedx.advice.remedies.corrections.wording import rollout_outcome, with_result_rows
 from kschedx.advice.trial import Proof, Trial
-from kschedx.base.record import Record, cached_property, replace
+from kschedx.base.record import Record, replace
 from kschedx.base.words import capitalized, format_count, join_few_names
 from kschedx.changes.deploy.accounting import without_api_group
 from kschedx.changes.detection.result import ChangeResult

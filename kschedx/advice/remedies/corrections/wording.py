@@ -7,6 +7,7 @@ line of the answer, such as Cause or Harm. A row with `is_detail` is shown only 
 
 import re
 from collections.abc import Iterator, Sequence
+from functools import cached_property
 from typing import Any, Final
 
 from kschedx.advice.delivery import Delivery
@@ -20,7 +21,7 @@ from kschedx.advice.remedies.corrections.change_parts import ChangePart
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.advice.trial import Price, Proof, Trial
 from kschedx.base.addresses import hide_in_addresses
-from kschedx.base.record import Record, cached_property, replace
+from kschedx.base.record import Record, replace
 from kschedx.base.similar import likely_intended_name
 from kschedx.base.words import capitalized, format_count, inflect, join_few_names, noun_and_names
 from kschedx.changes.detection.result import ChangeResult

@@ -410,7 +410,7 @@ class _OldPods(Record):
     """A selector for kubectl that matches no other pod, old or new; empty if there is none."""
 
     @staticmethod
-    def of(old: Rollable, plan: ApplyPlan) -> "_OldPods":
+    def of(old: Rollable, plan: ApplyPlan) -> _OldPods:
         in_namespace = [
             pod for pod in plan.before.all(Pod).values() if pod.namespace == old.namespace
         ]

@@ -11,7 +11,7 @@ if pods wait for each other.
 """
 
 from collections.abc import Iterator
-from functools import partial
+from functools import cached_property, partial
 from typing import Final
 
 from kschedx.advice.commands.stopping import with_scale_command
@@ -34,7 +34,7 @@ from kschedx.advice.remedies.diagnosis_steps.proposer import Proposer
 from kschedx.advice.remedies.diagnosis_steps.table import proposer_for
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.caching import cached_for_last
-from kschedx.base.record import Record, cached_property, replace
+from kschedx.base.record import Record, replace
 from kschedx.base.words import capitalized
 from kschedx.diagnosis.evidence import Evidence
 from kschedx.diagnosis.leads.actors import Actor

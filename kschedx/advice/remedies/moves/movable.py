@@ -6,10 +6,11 @@ the reasons for which a pod is never moved, and docs/reference/priorities.md has
 """
 
 from collections.abc import Callable, Collection
+from functools import cached_property
 from typing import Final
 
 from kschedx.advice.edits.move_price import MovePrice, count_pods
-from kschedx.base.record import Record, cached_property
+from kschedx.base.record import Record
 from kschedx.base.work import Units, charge_work
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.policy import PodDisruptionBudget, ResourceQuota

@@ -7,8 +7,9 @@ here from requests alone, to skip the cases that cannot work.
 
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
+from functools import cached_property
 
-from kschedx.base.record import Record, cached_property
+from kschedx.base.record import Record
 from kschedx.base.work import Units, charge_work
 from kschedx.model.api.quantity import PODS
 from kschedx.model.cluster.views.node_view import NodeView
@@ -51,7 +52,7 @@ def room_after_removals(
                 max(free + sum(largest_first[:removals]), 0) // need
                 for removals in range(max_removals + 1)
             )
-            counts = list(map(min, counts, fitting))
+            counts = list(map(min, counts, fitting, strict=False))
     return tuple(counts)
 
 

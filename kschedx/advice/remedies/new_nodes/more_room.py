@@ -7,7 +7,7 @@ pod to another node.
 """
 
 from collections.abc import Callable, Collection, Iterator, Sequence
-from functools import partial
+from functools import cached_property, partial
 from typing import Final
 
 from kschedx.advice.edits.added_nodes import AddNode
@@ -26,7 +26,7 @@ from kschedx.advice.remedies.moves.search import MAX_HARMLESS_MOVES, MoveSearch
 from kschedx.advice.remedies.new_nodes.models import node_copy_edits, node_like
 from kschedx.advice.remedies.node_search.edit_sets import is_only_cordoned
 from kschedx.advice.trials.amounts import minimize_amounts
-from kschedx.base.record import Record, cached_property, replace
+from kschedx.base.record import Record, replace
 from kschedx.diagnosis.evidence import Evidence
 from kschedx.diagnosis.rejections.funnel import FunnelStage
 from kschedx.model.api.pod import Pod

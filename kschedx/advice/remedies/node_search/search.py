@@ -11,6 +11,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import nullcontext
+from functools import cached_property
 from itertools import chain, islice, product
 from typing import TYPE_CHECKING, Final
 
@@ -42,7 +43,7 @@ from kschedx.advice.trials.fix_rule import DEEP_CUT, DESTROYS, LEFT_TO_MOVES, TO
 from kschedx.advice.trials.outcomes import OutcomeSimulator
 from kschedx.advice.trials.review import Review
 from kschedx.advice.trials.search import ProposedEdits, SearchLimits, Solver, search
-from kschedx.base.record import Record, cached_property, replace
+from kschedx.base.record import Record, replace
 from kschedx.base.words import join_names
 from kschedx.base.work import less_extra_work, separate_work_limit
 from kschedx.diagnosis.evidence import Evidence

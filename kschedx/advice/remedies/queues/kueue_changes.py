@@ -65,7 +65,7 @@ class QueueingChange(Edit):
     diffs: tuple[Diff, ...] = ()
     amount_edits: Edits = ()
     """The numbers in the change, which the search makes as mild as it can."""
-    with_amounts: Callable[[Any], "QueueingChange"] | None = None
+    with_amounts: Callable[[Any], QueueingChange] | None = None
     """The function that makes the same change with other `amount_edits`."""
 
     @property

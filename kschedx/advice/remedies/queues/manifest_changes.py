@@ -5,7 +5,7 @@ the labels of a ResourceFlavor, and a lower number of pods in a job.
 """
 
 from collections.abc import Iterator, Mapping, Sequence
-from typing import Final, TypeVar
+from typing import Final
 
 from kschedx.advice.edits.manual import ManualStep
 from kschedx.advice.kubectl.diffs import Diff, diff_of, field_diff, object_with_path
@@ -29,7 +29,6 @@ KUEUE_SETTINGS: Final = "Kueue's Configuration"
 """The name under which a diff of Kueue's settings is shown."""
 _NAME_LABEL: Final = "kubernetes.io/metadata.name"
 _SELECTOR_FIELD: Final = "managedJobsNamespaceSelector"
-_Rule = TypeVar("_Rule", bound=LabelSelectorRequirement)
 
 
 def _matches(rule: LabelSelectorRequirement, labels: Mapping[str, str]) -> bool:
@@ -40,7 +39,9 @@ def _matches(rule: LabelSelectorRequirement, labels: Mapping[str, str]) -> bool:
         return False
 
 
-def _widen_rules(rules: Sequence[_Rule], labels: Mapping[str, str]) -> Iterator[_Rule]:
+def _widen_rules[Rule: LabelSelectorRequirement](
+    rules: Sequence[Rule], labels: Mapping[str, str]
+) -> Iterator[Rule]:
     """Yield the rules, changed so that they accept these labels. Rules for other keys stay.
 
     A rule is dropped if no change of its values would do, as with DoesNotExist.

@@ -16,9 +16,10 @@ Upstream: Helm pkg/action install.go, upgrade.go, rollback.go and uninstall.go (
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Generator, Iterator
+from functools import cached_property
 from typing import Any, Final
 
-from kschedx.base.record import Record, cached_property, replace
+from kschedx.base.record import Record, replace
 from kschedx.base.words import join_few_names
 from kschedx.changes.deploy.commands import (
     ChangingCommand,

@@ -13,11 +13,11 @@ Upstream: Helm pkg/cli/values/options.go (v4.2.0).
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
-from functools import cache, partial, reduce
+from functools import cache, cached_property, partial, reduce
 from typing import Any, Final
 
 from kschedx.base.lazy_regex import lazy_compile
-from kschedx.base.record import Record, cached_property, replace
+from kschedx.base.record import Record, replace
 from kschedx.changes.deploy.errors import UndecidedError
 from kschedx.changes.deploy.helm.flags import pulling_options, setting_options, with_flags
 from kschedx.changes.deploy.helm.preflight import UNKNOWN_KIND_PATTERN, UnknownKindError

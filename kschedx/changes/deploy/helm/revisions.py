@@ -8,9 +8,10 @@ plain `ReleaseRevision` stands for a release of which a snapshot shows only that
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
+from functools import cached_property
 from typing import Any, Final
 
-from kschedx.base.record import Record, cached_property
+from kschedx.base.record import Record
 from kschedx.changes.deploy.errors import UndecidedError
 from kschedx.changes.deploy.selection import objects_in_document
 from kschedx.changes.verdicts.doubt_subject import DoubtSubject, Uncertainty

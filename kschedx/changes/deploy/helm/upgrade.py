@@ -10,11 +10,12 @@ An `Address` is the path of a field or a value, as a tuple of map keys and list 
 
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
+from functools import cached_property
 from itertools import islice
 from typing import Any, Final
 
 from kschedx.base.errors import KschedxError
-from kschedx.base.record import Record, cached_property
+from kschedx.base.record import Record
 from kschedx.changes.deploy.errors import UndecidedError
 from kschedx.changes.deploy.helm.rendering import ChartRenderer
 from kschedx.changes.deploy.helm.revisions import ReleaseName, ReleaseRevision

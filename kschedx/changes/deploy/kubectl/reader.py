@@ -311,7 +311,7 @@ class _Reader(Record):
     def _read_only_command(self) -> Command:
         """Return a command that only reads. By failing or hanging, it can still stop a script."""
         call = self.call
-        fields = self._common_fields | {"no_effect_reason": ONLY_READS}
+        fields: dict[str, Any] = self._common_fields | {"no_effect_reason": ONLY_READS}
         if call.verb == "diff":
             apply = None
             with suppress(KschedxError):  # even with unreadable files, it changes nothing

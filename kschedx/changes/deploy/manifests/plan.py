@@ -9,9 +9,10 @@ A "target" is one workload of the manifests, together with its version in the cl
 from __future__ import annotations
 
 from collections.abc import Collection, Iterator, Sequence
+from functools import cached_property
 from typing import TYPE_CHECKING, Final, Self
 
-from kschedx.base.record import Record, cached_property, field, replace
+from kschedx.base.record import Record, field, replace
 from kschedx.base.words import inflect, join_names
 from kschedx.changes.deploy.accounting import config_maker_of, secrets_made_by_operator
 from kschedx.changes.deploy.contents import contents_after, contents_before

@@ -12,9 +12,10 @@ autoscaler would remove pods after some minutes.
 """
 
 from collections.abc import Iterator, Mapping
+from functools import cached_property
 from itertools import product
 
-from kschedx.base.record import Record, cached_property
+from kschedx.base.record import Record
 from kschedx.base.words import format_count
 from kschedx.changes.deploy.manifests.sync import Sync
 from kschedx.changes.verdicts.origin import RiskFacts

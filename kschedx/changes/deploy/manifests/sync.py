@@ -11,9 +11,10 @@ A "deployer" is the release, application or folder that a manifest belongs to. O
 
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from contextlib import suppress
+from functools import cached_property
 from typing import Final
 
-from kschedx.base.record import Record, cached_property, replace
+from kschedx.base.record import Record, replace
 from kschedx.input.files.hooks import Hook
 from kschedx.input.files.manifest import Manifest
 from kschedx.input.files.manifests import Manifests

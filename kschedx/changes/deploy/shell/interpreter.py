@@ -14,7 +14,7 @@ Upstream: POSIX.1-2024, Shell Command Language, 2.9 Shell Commands, and the util
 import re
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
-from typing import Final, TypeAlias
+from typing import Final
 
 from kschedx.base.errors import KschedxError
 from kschedx.base.lazy_regex import lazy_compile
@@ -60,7 +60,7 @@ from kschedx.changes.deploy.shell.syntax import (
 )
 from kschedx.changes.deploy.shell.variables import Variables, assignment_in
 
-_Success: TypeAlias = bool | None
+type _Success = bool | None
 """Whether a statement succeeds; None if that depends on what grep finds."""
 
 _WITHOUT_EFFECT: Final = ("echo", "true", ":")

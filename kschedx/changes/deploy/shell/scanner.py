@@ -155,7 +155,7 @@ class _Scanner:
         self._problems.cannot_read(line, what, hint)
         return Literal(UNKNOWN)
 
-    def _nested_scanner(self, text: str, line: int) -> "_Scanner":
+    def _nested_scanner(self, text: str, line: int) -> _Scanner:
         """Return a scanner for a nested text that begins in `line`. It shares the counters."""
         inner = copy.copy(self)
         inner._text = text

@@ -8,7 +8,6 @@ output is `UNKNOWN`, so that the lines after it are read too.
 
 from collections import Counter
 from collections.abc import Callable, Sequence
-from typing import ParamSpec, TypeVar
 
 from kschedx.base.errors import KschedxError
 from kschedx.base.record import replace
@@ -37,9 +36,6 @@ from kschedx.changes.deploy.shell.programs import (
 from kschedx.changes.deploy.shell.syntax import UNKNOWN
 from kschedx.replay.apiserver.errors import Objection, RefusedError
 
-_Arguments = ParamSpec("_Arguments")
-_Result = TypeVar("_Result")
-
 
 class ShellSession:
     """The kubectl and Helm commands of one run of a script. `refuse` reports an error."""
@@ -55,12 +51,12 @@ class ShellSession:
         self._repetitions = Counter[Line]()
         self._command_counter = LimitedCounter(MAX_COMMANDS, "commands")
 
-    def attempt(
+    def attempt[**Arguments, Result](
         self,
-        read: Callable[_Arguments, _Result],
-        *arguments: _Arguments.args,
-        **keywords: _Arguments.kwargs,
-    ) -> _Result | None:
+        read: Callable[Arguments, Result],
+        *arguments: Arguments.args,
+        **keywords: Arguments.kwargs,
+    ) -> Result | None:
         """Call `read` and return its result. Report a KschedxError, and then return None."""
         try:
             return read(*arguments, **keywords)

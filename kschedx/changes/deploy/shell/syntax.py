@@ -8,7 +8,7 @@ pipeline of `SimpleCommand`s, and a command of `Word`s. The word `web-$ENV` has 
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import Final, TypeAlias
+from typing import Final
 
 from kschedx.base.record import Record
 
@@ -43,8 +43,8 @@ class Substitution(Record):
     is_quoted: bool
 
 
-WordPart: TypeAlias = Literal | Variable | Substitution
-Word: TypeAlias = Sequence[WordPart]
+type WordPart = Literal | Variable | Substitution
+type Word = Sequence[WordPart]
 
 
 class SimpleCommand(Record):
@@ -83,14 +83,14 @@ class WhileLoop(Record):
     body: SimpleCommand
 
 
-Statement: TypeAlias = Pipeline | ForLoop | WhileLoop
+type Statement = Pipeline | ForLoop | WhileLoop
 
 
 class OrTrue(Record):
     """`|| true`."""
 
 
-Chain: TypeAlias = Sequence[Statement | OrTrue]
+type Chain = Sequence[Statement | OrTrue]
 """Statements that are joined by `&&`, or followed by `|| true`."""
 
 

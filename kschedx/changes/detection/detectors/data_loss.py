@@ -7,7 +7,6 @@ object that causes a loss, and says how.
 """
 
 from collections.abc import Iterator, Sequence
-from typing import TypeVar
 
 from kschedx.base.words import inflect, join_names, noun_and_names
 from kschedx.changes.deploy.manifests.sync import recreated_claims
@@ -38,8 +37,6 @@ from kschedx.replay.simulate.controllers.statefulset_claims import (
 )
 from kschedx.replay.simulate.effect import BARE_POD
 from kschedx.rows.losses import lost_claim_rows
-
-T = TypeVar("T", bound=Object)
 
 
 def detect(change: ChangeResult) -> Iterator[Risk]:
@@ -104,7 +101,7 @@ def _has_data(claim: PersistentVolumeClaim, cluster: Snapshot) -> bool:
     return bool(claim.spec.volume_name or cluster.is_invented) and not is_ephemeral
 
 
-def _deleted_objects(kind: type[T], before: Snapshot, after: Snapshot) -> Iterator[T]:
+def _deleted_objects[T: Object](kind: type[T], before: Snapshot, after: Snapshot) -> Iterator[T]:
     """Yield the objects that are gone, newly terminating or replaced in `after`."""
     for key in sorted(before.changed_keys(kind, after)):
         old = before.get(kind, key)

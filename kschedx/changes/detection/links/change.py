@@ -6,9 +6,10 @@ if it mends the link in a later one.
 
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
+from functools import cached_property
 from typing import Final, Self
 
-from kschedx.base.record import Record, cached_property, replace
+from kschedx.base.record import Record, replace
 from kschedx.changes.deploy.link_ends import changes_by_writes, typed_link_end
 from kschedx.changes.deploy.target import CHANGED
 from kschedx.changes.detection.endpoints import Endpoints

@@ -5,9 +5,10 @@ the port in which it now differs. If there was none, a policy is new to the pods
 """
 
 from collections.abc import Iterator, Mapping
+from functools import cached_property
 from typing import Any, NamedTuple
 
-from kschedx.base.record import Record, cached_property
+from kschedx.base.record import Record
 from kschedx.base.words import join_few_names, noun_and_names
 from kschedx.changes.deploy.accounting import without_api_group
 from kschedx.changes.detection.links.change import LinkedChange

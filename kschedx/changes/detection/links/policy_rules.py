@@ -69,7 +69,7 @@ class Pods(NamedTuple):
     """The spec that resolves the names of ports; None if the pods are not known."""
 
     @classmethod
-    def of(cls, source: PodSource) -> "Pods":
+    def of(cls, source: PodSource) -> Pods:
         return cls(source.name.namespace, Labels(source.labels), source.spec)
 
 

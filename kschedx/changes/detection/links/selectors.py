@@ -40,7 +40,7 @@ class Candidate(NamedTuple):
     subject: PodSource | Service
 
     @classmethod
-    def of(cls, subject: PodSource | Service) -> "Candidate":
+    def of(cls, subject: PodSource | Service) -> Candidate:
         name = subject.name if isinstance(subject, PodSource) else ObjectName.of(subject)
         return cls(name, subject.labels, subject)
 

@@ -7,9 +7,10 @@ has the code `no-endpoints`. A `Backend` is one such pod with its workload.
 """
 
 from collections.abc import Collection, Iterator, Mapping, Sequence, Set
+from functools import cached_property
 from typing import NamedTuple
 
-from kschedx.base.record import Record, cached_property, replace
+from kschedx.base.record import Record, replace
 from kschedx.base.words import noun_and_names
 from kschedx.changes.detection import suspects
 from kschedx.changes.detection.endpoints import (
@@ -116,7 +117,7 @@ class _KeptService(Record, dict=True):
     """The pods that the Service selected before the change."""
 
     @classmethod
-    def of(cls, name: ObjectName, change: LinkedChange) -> "_KeptService | None":
+    def of(cls, name: ObjectName, change: LinkedChange) -> _KeptService | None:
         """Return the Service with this name; None if it has had no pods."""
         key = f"{name.namespace}/{name.name}"
         old = change.result.before.get(Service, key)

@@ -8,9 +8,10 @@ deadlocks, for preemption and for doubts. A "target" is a workload of the manife
 from __future__ import annotations
 
 from collections.abc import Collection, Sequence
+from functools import cached_property
 from typing import TYPE_CHECKING
 
-from kschedx.base.record import Record, cached_property
+from kschedx.base.record import Record
 from kschedx.changes.deploy.manifests.simulated import SimulatedApply
 from kschedx.changes.detection.new_pods.pending import NewPods
 from kschedx.changes.detection.new_pods.rollouts import WrittenRollout, simulate_unproved_rollouts

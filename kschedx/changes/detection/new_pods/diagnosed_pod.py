@@ -6,9 +6,10 @@ such as "the request is larger than any node".
 """
 
 from collections.abc import Iterator, Sequence
+from functools import cached_property
 from typing import Final, Self
 
-from kschedx.base.record import Record, cached_property, replace
+from kschedx.base.record import Record, replace
 from kschedx.base.words import format_count
 from kschedx.changes.detection.suspects import fields_for_diagnosis
 from kschedx.changes.verdicts.origin import SuspectField

@@ -8,9 +8,10 @@ The evidence has a `node_fit` if the job's pods were tried on the nodes.
 """
 
 from collections.abc import Collection, Iterator, Sequence
+from functools import cached_property
 from typing import Final
 
-from kschedx.base.record import Record, cached_property, replace
+from kschedx.base.record import Record, replace
 from kschedx.changes.deploy.manifests.simulated import SimulatedApply
 from kschedx.changes.deploy.operated.pod_sets import pod_sets_of, whole_of
 from kschedx.changes.deploy.target import NEW, Target

@@ -6,9 +6,10 @@ is stuck and another one completes. An outcome has `is_problem` set in both case
 """
 
 from collections.abc import Iterator, Sequence
+from functools import cached_property
 from typing import Final, Self
 
-from kschedx.base.record import Record, cached_property
+from kschedx.base.record import Record
 from kschedx.base.words import inflect
 from kschedx.changes.scenarios.drain.blocked_pods import blocked_summary
 from kschedx.changes.scenarios.drain.damage import end_state_beyond_blockers, long_grace_period_rows

@@ -70,7 +70,7 @@ class DrainOptions(Record):
         }
         return tuple(flag for flag, given in flags.items() if given)
 
-    def with_flags_for(self, refusals: "Collection[BlockReason]") -> Self:
+    def with_flags_for(self, refusals: Collection[BlockReason]) -> Self:
         """Return the options with which kubectl no longer refuses pods for these reasons."""
         return replace(
             self,

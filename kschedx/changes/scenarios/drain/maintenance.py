@@ -9,9 +9,10 @@ of the workloads. `World` is the simulated cluster, and `world.initial` its stat
 from __future__ import annotations
 
 from collections.abc import Hashable, Iterable, Iterator, Sequence
+from functools import cached_property
 from typing import Final, Self, cast
 
-from kschedx.base.record import Record, cached_property, field, replace
+from kschedx.base.record import Record, field, replace
 from kschedx.base.words import OnProgress, no_progress
 from kschedx.changes.scenarios.drain.failing_workloads import is_bound_to_fail
 from kschedx.changes.scenarios.drain.kubectl import (

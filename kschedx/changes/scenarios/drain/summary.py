@@ -6,9 +6,10 @@ PodDisruptionBudget that allows no eviction. The rows are labelled lines with fu
 """
 
 from collections.abc import Iterator
+from functools import cached_property
 from typing import Final
 
-from kschedx.base.record import Record, cached_property, replace
+from kschedx.base.record import Record, replace
 from kschedx.base.words import format_count, inflect, join_all, join_few_names, noun_and_names
 from kschedx.changes.scenarios.drain import side_effects
 from kschedx.changes.scenarios.drain.blocked_pods import (

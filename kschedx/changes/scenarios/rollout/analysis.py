@@ -7,9 +7,10 @@ that gets stuck in one run and completes in another is "at risk".
 """
 
 from collections.abc import Sequence
+from functools import cached_property
 from typing import TYPE_CHECKING, Self
 
-from kschedx.base.record import Record, cached_property, replace
+from kschedx.base.record import Record, replace
 from kschedx.base.words import format_count
 from kschedx.changes.scenarios.pending_pod import evidence_with_autoscaler
 from kschedx.changes.scenarios.rollout.assumptions import (
@@ -142,7 +143,7 @@ class RolloutAnalysis(Record, dict=True):
         )
 
     @cached_property
-    def pending_investigation(self) -> "Investigation | None":
+    def pending_investigation(self) -> Investigation | None:
         """The analysis of why a new pod stays Pending; None if no new pod does."""
         from kschedx.diagnosis.investigation import investigate
 

@@ -7,9 +7,10 @@ to blame, `key_events` returns a short timeline of how that happens.
 """
 
 from collections.abc import Iterator
+from functools import cached_property
 from typing import Final
 
-from kschedx.base.record import Record, cached_property, replace
+from kschedx.base.record import Record, replace
 from kschedx.base.words import format_count, inflect, join_few_names
 from kschedx.changes.scenarios.pending_pod import (
     evidence_with_autoscaler,

@@ -11,8 +11,9 @@ alters on purpose.
 
 from collections import Counter
 from collections.abc import Iterable, Iterator
+from functools import cached_property
 
-from kschedx.base.record import Record, cached_property, replace
+from kschedx.base.record import Record, replace
 from kschedx.base.words import format_count, inflect, join_few_names
 from kschedx.changes.scenarios.margin import remaining_room_rows
 from kschedx.changes.scenarios.pods import name_pods

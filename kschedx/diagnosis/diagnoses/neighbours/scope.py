@@ -12,7 +12,7 @@ in `funnel.ignored_unavailable_nodes`.
 """
 
 from collections.abc import Iterable, Iterator, Sequence
-from typing import Final, TypeVar
+from typing import Final
 
 from kschedx.base.words import format_count, inflect, noun_and_names
 from kschedx.diagnosis.diagnoses.nodes.state import unavailable_nodes
@@ -32,13 +32,12 @@ from kschedx.model.ecosystem.service_pods import service_of
 from kschedx.replay.engine.causes.cause import Cause
 from kschedx.rows.row import Label, Row
 
-C = TypeVar("C", bound=Cause)
 _MAX_WORKLOAD_ROWS: Final = 3
 _MAX_NAMED_NODES: Final = 2
 """With more nodes, a phrase for all of the pod's nodes gives their number and not their names."""
 
 
-def causes_on_all_available_nodes(
+def causes_on_all_available_nodes[C: Cause](
     kind: type[C], evidence: Evidence, also: type[Cause] | None = None
 ) -> dict[str, C]:
     """Return each node's cause of type `kind`, if that is why no available node takes the pod.
@@ -90,7 +89,7 @@ def topology_noun(topology_key: str) -> str:
     return f"{topology_key} domain" if word == topology_key else word
 
 
-def nodes_rejected_only_by(kind: type[C], evidence: Evidence) -> dict[str, C]:
+def nodes_rejected_only_by[C: Cause](kind: type[C], evidence: Evidence) -> dict[str, C]:
     """Return the nodes whose only causes are of type `kind`, each with its cause.
 
     The pod would fit these nodes without that one rule. The result is empty if it fits any node.

@@ -9,7 +9,7 @@ reason. `evidence.attempt.best_nodes` is not empty if the pod gets a node.
 """
 
 from collections.abc import Iterator, Mapping
-from typing import Final, Self, TypeVar
+from typing import Final, Self
 
 from kschedx.base.record import Record
 from kschedx.base.words import join_all, join_few_names, noun_and_names
@@ -48,7 +48,6 @@ from kschedx.replay.engine.causes.claims import (
 )
 from kschedx.rows.row import Label, Row
 
-C = TypeVar("C", bound=Cause)
 CLAIM_GETS_VOLUME: Final = "the claim gets a volume"
 """The text for the expected result of a fix for an unbound claim."""
 
@@ -81,7 +80,7 @@ def claims_of(pod: Pod, snapshot: Snapshot) -> Iterator[tuple[str, PersistentVol
             yield key, claim
 
 
-def first_cause(evidence: Evidence, *kinds: type[C]) -> C | None:
+def first_cause[C: Cause](evidence: Evidence, *kinds: type[C]) -> C | None:
     """Return the first cause of the types `kinds`; None if there is none or the pod gets a node."""
     if not evidence.pod.spec.volumes or evidence.attempt.best_nodes:
         return None
@@ -137,7 +136,7 @@ def volume_needs_row(claim: PersistentVolumeClaim) -> Row:
     return Row(Label.NEEDS, f"a volume {describe_wanted_volume(claim)}")
 
 
-def decisive_volume_problems(evidence: Evidence, *kinds: type[C]) -> dict[str, C]:
+def decisive_volume_problems[C: Cause](evidence: Evidence, *kinds: type[C]) -> dict[str, C]:
     """Return each node's volume problem, if such problems are why the pod is Pending; otherwise {}.
 
     Only problems of the types `kinds` count, such as a missing CSI driver. They are to blame if
@@ -162,7 +161,7 @@ def decisive_volume_problems(evidence: Evidence, *kinds: type[C]) -> dict[str, C
     return {node: problems[node] for node in causes.by_node if node in problems}  # in node order
 
 
-def problems_on_usable_nodes(evidence: Evidence, kind: type[C]) -> dict[str, C]:
+def problems_on_usable_nodes[C: Cause](evidence: Evidence, kind: type[C]) -> dict[str, C]:
     """Return each node's volume problem, if the same `kind` blocks all usable nodes; otherwise {}.
 
     An example is the limit of attached volumes. A node is usable if the pod may run on it, and it

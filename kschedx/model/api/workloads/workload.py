@@ -14,7 +14,7 @@ These classes provide what can be read from the object itself. How a kind behave
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
-from typing import Any, ClassVar, Final, NamedTuple, Self, TypeVar
+from typing import Any, ClassVar, Final, NamedTuple, Self
 
 from kschedx.base.record import replace
 from kschedx.model.api.meta import (
@@ -35,7 +35,6 @@ from kschedx.model.api.workloads.kruise import IN_PLACE_ONLY, validate_in_place_
 from kschedx.model.api.workloads.named_pod import NamedPod
 from kschedx.model.api.workloads.strategy import RolloutLimits
 
-T = TypeVar("T")
 REVISION_LABEL: Final = "controller-revision-hash"
 """The label that names the revision of a StatefulSet's or DaemonSet's pod."""
 TEMPLATE_HASH_LABEL: Final = "pod-template-hash"
@@ -136,7 +135,7 @@ class Workload(PodOwner, frozen=True, kw_only=True):
     def _spec(self) -> Any:
         return getattr(self, "spec")  # noqa: B009 - each kind declares its own type
 
-    def _read(self, section: str, name: str, default: T) -> T:
+    def _read[T](self, section: str, name: str, default: T) -> T:
         """Return the field `name` of "spec" or "status", or `default` if the kind lacks it."""
         return getattr(getattr(self, section, None), name, default)
 

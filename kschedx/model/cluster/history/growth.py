@@ -10,9 +10,10 @@ is renewed by any write of the same field manager, even that of an annotation.
 """
 
 from collections.abc import Sequence
+from functools import cached_property
 from typing import Final
 
-from kschedx.base.record import Record, cached_property, replace
+from kschedx.base.record import Record, replace
 from kschedx.model.api.meta import Object
 from kschedx.model.api.numbers import parse_integer
 from kschedx.model.api.saved_facts import ReplicaGrowth, ScalingStep

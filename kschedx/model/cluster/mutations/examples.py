@@ -12,12 +12,12 @@ so an empty `since` accepts pods of any age.
 
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
-from functools import cache
+from functools import cache, cached_property
 from itertools import islice
 from typing import Any, Final
 
 from kschedx.base.caching import cached_for_last
-from kschedx.base.record import cached_property, replace
+from kschedx.base.record import replace
 from kschedx.model.api.core import Namespace
 from kschedx.model.api.meta import ObjectMeta
 from kschedx.model.api.pod import Pod

@@ -9,12 +9,12 @@ taints and hardware, and each group gets a name from what sets it apart, such as
 import math
 from collections import Counter
 from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence
-from functools import lru_cache
+from functools import cached_property, lru_cache
 from typing import Final
 
 from kschedx.base.caching import cached_for_recent
 from kschedx.base.published import Hidden, NodeNames
-from kschedx.base.record import Record, cached_property
+from kschedx.base.record import Record
 from kschedx.base.words import format_count
 from kschedx.model.api.cluster_autoscaler import STATUS_CONFIG_MAP, AutoscalerStatus
 from kschedx.model.api.core import ConfigMap

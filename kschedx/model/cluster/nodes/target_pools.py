@@ -7,9 +7,10 @@ selectors and extended resources. `pools.py` groups the nodes into pools.
 """
 
 from collections.abc import Collection, Iterable, Mapping, Sequence
+from functools import cached_property
 from typing import Final
 
-from kschedx.base.record import Record, cached_property
+from kschedx.base.record import Record
 from kschedx.base.similar import likely_intended_name
 from kschedx.base.words import noun_and_names
 from kschedx.model.api.node import Taint

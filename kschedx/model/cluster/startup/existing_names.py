@@ -8,10 +8,11 @@ returns its valid values in the cluster.
 
 import re
 from collections.abc import Callable, Iterable, Iterator
+from functools import cached_property
 from typing import Any, Final
 
 from kschedx.base.lazy_regex import lazy_compile
-from kschedx.base.record import Record, cached_property
+from kschedx.base.record import Record
 from kschedx.base.similar import likely_intended_name
 from kschedx.model.api.core import ServiceAccount
 from kschedx.model.api.field_paths import Path, field_at, leaves_in

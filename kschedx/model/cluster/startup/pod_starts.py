@@ -7,8 +7,9 @@ collects the obstacles from `start_obstacles.py` (the pod's own settings) and fr
 """
 
 from collections.abc import Iterator
+from functools import cached_property
 
-from kschedx.base.record import Record, cached_property
+from kschedx.base.record import Record
 from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod, PodSpec
 from kschedx.model.api.saved_facts import StartSettings

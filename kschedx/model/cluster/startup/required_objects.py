@@ -20,9 +20,10 @@ whole object.
 
 from collections.abc import Container, Iterator
 from enum import Enum
+from functools import cached_property
 from typing import Final
 
-from kschedx.base.record import Record, cached_property, replace
+from kschedx.base.record import Record, replace
 from kschedx.model.api.core import ConfigMap, ServiceAccount
 from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod

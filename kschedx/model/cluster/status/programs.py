@@ -9,12 +9,13 @@ namespace and images.
 import re
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
+from functools import cached_property
 from itertools import pairwise
 from typing import Final
 
 from kschedx.base.caching import cached_for_last
 from kschedx.base.lazy_regex import lazy_compile
-from kschedx.base.record import Record, cached_property
+from kschedx.base.record import Record
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.wording.names import relative_name

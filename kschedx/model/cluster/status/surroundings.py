@@ -9,10 +9,11 @@ says is left out. Start at `Surroundings.reports`.
 import math
 from collections import Counter
 from collections.abc import Collection, Iterator, Sequence
+from functools import cached_property
 from typing import Final, NamedTuple
 
 from kschedx.base.lazy_regex import lazy_compile
-from kschedx.base.record import Record, cached_property, replace
+from kschedx.base.record import Record, replace
 from kschedx.base.words import as_sentence, capitalized
 from kschedx.model.api.event import Event
 from kschedx.model.api.meta import Object

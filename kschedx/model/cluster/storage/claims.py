@@ -13,7 +13,7 @@ servers dropped the field.
 
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator, Mapping
-from typing import Final, TypeVar
+from typing import Final
 
 from kschedx.base.record import Record, replace
 from kschedx.model.api.meta import Object, ObjectMeta, OwnerReference
@@ -40,7 +40,6 @@ from kschedx.model.cluster.views.label_index import LabelIndex, RequiredLabel, n
 from kschedx.model.snapshot.snapshot import Snapshot
 
 FILESYSTEM: Final = "Filesystem"
-_ClaimT = TypeVar("_ClaimT", PersistentVolumeClaim, PersistentVolumeClaimTemplate)
 AVAILABLE: Final = "Available"
 BINDING_ANNOTATIONS: Final = (
     "pv.kubernetes.io/bind-completed",
@@ -93,7 +92,9 @@ def ephemeral_volume_for(claim: str, pod: Pod) -> str:
     return ""
 
 
-def with_storage_class(claim: _ClaimT, name: str) -> _ClaimT:
+def with_storage_class[ClaimT: (PersistentVolumeClaim, PersistentVolumeClaimTemplate)](
+    claim: ClaimT, name: str
+) -> ClaimT:
     """Return a claim or a claim template with this class, and no annotation that overrides it."""
     annotations = dict(claim.metadata.annotations)
     annotations.pop(BETA_CLASS_ANNOTATION, None)

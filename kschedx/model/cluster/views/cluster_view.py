@@ -11,12 +11,12 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, Mapping
 from collections.abc import Set as AbstractSet
+from functools import cached_property
 from itertools import chain
 from operator import is_
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 from kschedx.base.overlay import changed_keys, updated_mapping
-from kschedx.base.record import cached_property
 from kschedx.base.work import Units, charge_work
 from kschedx.model.api.core import Namespace
 from kschedx.model.api.meta import Object
@@ -56,9 +56,6 @@ from kschedx.model.cluster.views.pod_indexes import (
 from kschedx.model.cluster.views.pod_view import PodView
 from kschedx.model.cluster.views.view_changes import ViewChanges
 from kschedx.model.snapshot.snapshot import Snapshot
-
-K = TypeVar("K", bound=Hashable)
-T = TypeVar("T")
 
 
 class ClusterView:
@@ -145,7 +142,7 @@ class ClusterView:
     def _shared(self) -> SharedIndexes:
         return SharedIndexes()
 
-    def group_nodes(
+    def group_nodes[K: Hashable](
         self, groups_of: Callable[..., Collection[K]], *args: Hashable
     ) -> Mapping[K, AbstractSet[str]]:
         """Return the names of the nodes by group. `groups_of(*args, node)` gives a node's groups.
@@ -175,7 +172,7 @@ class ClusterView:
         groups = self.group_nodes(taints_and_labels, tuple(sorted(set(labels))))
         return [(self.nodes[next(iter(names))], names) for names in groups.values()]
 
-    def cached_for_nodes(self, compute: Callable[[ClusterView, K], T], key: K) -> T:
+    def cached_for_nodes[K: Hashable, T](self, compute: Callable[[ClusterView, K], T], key: K) -> T:
         """Return `compute(self, key)`, cached until a Node changes. `compute` must read no pods.
 
         Views that are made from this view by changing pods share the result.
@@ -185,7 +182,7 @@ class ClusterView:
         result: T = self._node_cache[compute, key]
         return result
 
-    def cached_for_namespace(
+    def cached_for_namespace[K: Hashable, T](
         self, compute: Callable[[ClusterView, str, K], T], namespace: str, key: K
     ) -> T:
         """Return `compute(self, namespace, key)`, cached until its inputs change.
@@ -203,7 +200,7 @@ class ClusterView:
         result: T = entry[1]
         return result
 
-    def cached_for_pods(self, compute: Callable[[ClusterView, K], T], key: K) -> T:
+    def cached_for_pods[K: Hashable, T](self, compute: Callable[[ClusterView, K], T], key: K) -> T:
         """Return `compute(self, key)`, cached for this view only. `compute` may read anything."""
         if (compute, key) not in self._pod_cache:
             self._pod_cache[compute, key] = compute(self, key)
@@ -567,7 +564,7 @@ class ViewBuilder:
     def has_pods_of(self, snapshot: Snapshot) -> bool:
         """Return whether the added pods are the very objects that the snapshot has, in order."""
         pods = snapshot.all(Pod).values()
-        return len(pods) == len(self._pods) and all(map(is_, pods, self._pods))
+        return len(pods) == len(self._pods) and all(map(is_, pods, self._pods, strict=False))
 
     def build(self, snapshot: Snapshot) -> ClusterView:
         nodes = snapshot.all(Node)

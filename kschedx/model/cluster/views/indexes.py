@@ -7,17 +7,15 @@ groups a fixed set of nodes, while `SharedIndexes` follows the changes from view
 """
 
 from collections.abc import Callable, Collection, Hashable, Iterable, Mapping, Sequence
-from functools import lru_cache, partial
-from typing import Any, Final, TypeVar
+from functools import cached_property, lru_cache, partial
+from typing import Any, Final
 
 from kschedx.base.overlay import Grouping, KeyOrder
-from kschedx.base.record import cached_property
 from kschedx.base.work import Units, charge_work
 from kschedx.model.cluster.scheduling.affinity import AffinityTerm, labels_that_score
 from kschedx.model.cluster.views.node_view import NodeView
 from kschedx.model.cluster.views.pod_view import PodView
 
-K = TypeVar("K", bound=Hashable)
 Domains = tuple[str | None, ...]
 """A node's values of some labels; None for a label that it lacks."""
 _MAX_GROUPINGS: Final = 256
@@ -72,7 +70,7 @@ class NodeIndex:
             }
         return self._free[resource]
 
-    def _group(self, keys: Iterable[K]) -> dict[K, list[NodeView]]:
+    def _group[K: Hashable](self, keys: Iterable[K]) -> dict[K, list[NodeView]]:
         """Group the nodes by `keys`, which has one key for each node, in the order of the nodes."""
         groups: dict[K, list[NodeView]] = {}
         for node, key in zip(self._nodes, keys, strict=True):

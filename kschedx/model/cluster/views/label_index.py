@@ -6,11 +6,8 @@ then returns only that node's volume, so the others need not be checked.
 
 import heapq
 from collections.abc import Iterable, Iterator, Mapping
-from typing import Generic, TypeVar
 
 from kschedx.model.api.selectors import IN, Selector
-
-T = TypeVar("T")
 
 RequiredLabel = tuple[str, frozenset[str]]
 """A label requirement, as (label key, allowed values)."""
@@ -31,7 +28,7 @@ def required_label_of(selector: Selector) -> RequiredLabel | None:
     return narrowest(requirements)
 
 
-class LabelIndex(Generic[T]):
+class LabelIndex[T]:
     """An ordered collection of items that have label selectors, for fast lookup by labels.
 
     Each item is indexed by one label that its selector requires. An item without such a label is

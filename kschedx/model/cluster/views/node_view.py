@@ -10,8 +10,8 @@ from __future__ import annotations
 
 import math
 from collections.abc import Iterable
+from functools import cached_property
 
-from kschedx.base.record import cached_property
 from kschedx.model.api.node import Node
 from kschedx.model.api.quantity import PODS, scheduler_amount
 from kschedx.model.api.selectors import Selector

@@ -5,10 +5,11 @@ parsed affinity. A `PodView` wraps the API object and computes each fact once.
 """
 
 from collections.abc import Callable, Hashable, Mapping
+from functools import cached_property
 from typing import Final, Self
 
 from kschedx.base.caching import cached_by_identity
-from kschedx.base.record import Record, cached_property
+from kschedx.base.record import Record
 from kschedx.model.api.pod import Pod, PodSpec
 from kschedx.model.api.selectors import (
     EVERYTHING,

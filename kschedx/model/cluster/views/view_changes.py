@@ -6,10 +6,11 @@ view for each would be slow. `ViewChanges.compare_with` rebuilds only the nodes 
 """
 
 from collections.abc import Iterator, Mapping
+from functools import cached_property
 
 from kschedx.base.caching import LazyDict
 from kschedx.base.overlay import KeyOrder
-from kschedx.base.record import Record, cached_property, field
+from kschedx.base.record import Record, field
 from kschedx.base.work import Units, charge_work
 from kschedx.model.api.node import Node
 from kschedx.model.api.pod import Pod

@@ -39,7 +39,7 @@ class Call(NamedTuple):
     def __str__(self) -> str:
         return shlex.join(self.words)
 
-    def with_cluster_options(self, options: Sequence[tuple[str, str]]) -> "Call":
+    def with_cluster_options(self, options: Sequence[tuple[str, str]]) -> Call:
         """Add options that select a cluster, unless the call is not meant for that cluster.
 
         `options` are (name, value) pairs with kubectl's names. Each program gets them in its own
@@ -153,11 +153,11 @@ class CommandLine(str):
         """Return whether an argument is this name, or is made from it, as that of a claim is."""
         return any(name in argument for argument in self.arguments)
 
-    def with_calls(self, change: Callable[[Call], Call]) -> "CommandLine":
+    def with_calls(self, change: Callable[[Call], Call]) -> CommandLine:
         """Return the line with `change` applied to each call."""
         return CommandLine(*(change(p) if isinstance(p, Call) else p for p in self.parts))
 
-    def with_arguments(self, *arguments: str) -> "CommandLine":
+    def with_arguments(self, *arguments: str) -> CommandLine:
         """Return the line with more arguments for the call that ends it. An empty line stays so."""
         if not self:
             return self
@@ -165,22 +165,22 @@ class CommandLine(str):
         assert isinstance(last, Call)
         return CommandLine(*earlier, Call(last.program, (*last.arguments, *arguments)))
 
-    def with_cluster_options(self, options: Sequence[tuple[str, str]]) -> "CommandLine":
+    def with_cluster_options(self, options: Sequence[tuple[str, str]]) -> CommandLine:
         """Add options that select a cluster to each call of kubectl, helm, kschedx or vcctl."""
         return self.with_calls(lambda call: call.with_cluster_options(options))
 
-    def with_cleanup(self, cleanup: "CommandLine") -> "CommandLine":
+    def with_cleanup(self, cleanup: CommandLine) -> CommandLine:
         """Return a line that runs `cleanup` even if this one fails, and fails if either does."""
         if not (self and cleanup):
             return NO_COMMAND
         ending = Syntax.THEN, Syntax.SAVE_RESULT, *cleanup.parts, Syntax.CHECK_RESULT
         return CommandLine(*self.parts, *ending)
 
-    def script_lines(self) -> tuple["CommandLine", ...]:
+    def script_lines(self) -> tuple[CommandLine, ...]:
         """Break the line into one command per line. A shell reads both in the same way."""
         return tuple(CommandLine(*parts) for parts in _parts_by_line(self.parts))
 
-    def pasted_lines(self) -> tuple["CommandLine", ...]:
+    def pasted_lines(self) -> tuple[CommandLine, ...]:
         """Break the line into one command per line, for a person to paste.
 
         A cleanup is shown without the handling of the exit code, since a person sees a failure.

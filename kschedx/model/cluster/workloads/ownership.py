@@ -18,7 +18,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Callable, Mapping, Sequence
 from functools import lru_cache
-from typing import Final, Generic, NamedTuple, TypeVar
+from typing import Final, NamedTuple
 
 from kschedx.base.caching import LazyDict, cached_for_last
 from kschedx.model.api.meta import Object, ObjectMeta, OwnerReference
@@ -42,8 +42,6 @@ from kschedx.model.snapshot.kinds import (
     WORKLOADS_BY_NAME,
 )
 from kschedx.model.snapshot.snapshot import Snapshot, in_namespace
-
-T = TypeVar("T", bound=Object)
 
 _TEMPLATED_KINDS_BY_NAME: Final = {
     kind.kind_name: kind for kind in WORKLOADS if issubclass(kind, Templated)
@@ -161,7 +159,7 @@ def _controller_of(item: Object) -> Owner | None:
     return owner_of(item.metadata)
 
 
-class _OwnerIndex(Generic[T]):
+class _OwnerIndex[T: Object]:
     """The objects of one kind by namespace and owner. A namespace is indexed on first use."""
 
     def __init__(self, kind: type[T], items: Mapping[str, T]) -> None:

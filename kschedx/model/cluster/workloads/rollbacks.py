@@ -7,7 +7,6 @@ its revision in a fact, by which the simulated controllers find it.
 """
 
 from functools import partial
-from typing import TypeVar
 
 from kschedx.base.caching import cached_for_last
 from kschedx.model.api.change import as_revision, fingerprint
@@ -35,10 +34,8 @@ from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.model.snapshot.kinds import ROLLED_OUT
 from kschedx.model.snapshot.snapshot import Snapshot, key_of
 
-W = TypeVar("W", bound=Rollable)
 
-
-def rolled_back_to(workload: W, revision: Revision, snapshot: Snapshot) -> W:
+def rolled_back_to[W: Rollable](workload: W, revision: Revision, snapshot: Snapshot) -> W:
     """Return the workload with the whole pod template of one of its revisions in `snapshot`."""
     # What is known of the newer template must not stand in for what is unknown of the older one.
     restored = without_unread_fields(workload.with_templates_in(revision))
@@ -49,7 +46,7 @@ def rolled_back_to(workload: W, revision: Revision, snapshot: Snapshot) -> W:
     return restored.with_each_template(partial(with_facts, restored_revision=mark))
 
 
-def without_revision_mark(workload: W) -> W:
+def without_revision_mark[W: Rollable](workload: W) -> W:
     """Return the workload without the fact by which `rolled_back_to` names a revision."""
     return workload.with_each_template(partial(with_facts, restored_revision=None))
 

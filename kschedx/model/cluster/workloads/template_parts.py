@@ -9,9 +9,10 @@ fields, and has facts in their place (see `unread_fields.py`). Each of those is 
 """
 
 from collections.abc import Iterator, Mapping, Sequence
+from functools import cached_property
 from typing import Any, Final, Self
 
-from kschedx.base.record import Record, cached_property, field
+from kschedx.base.record import Record, field
 from kschedx.model.api.change import as_revision
 from kschedx.model.api.convert import convert
 from kschedx.model.api.facts import ObjectFacts

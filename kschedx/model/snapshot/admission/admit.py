@@ -16,10 +16,10 @@ comes from an API server and is not changed.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from functools import partial
+from functools import cached_property, partial
 from typing import Any, Final
 
-from kschedx.base.record import Record, cached_property, replace
+from kschedx.base.record import Record, replace
 from kschedx.model.api.meta import LabelSelector, LabelSelectorRequirement, Object, StringMap
 from kschedx.model.api.node import NO_EXECUTE, NO_SCHEDULE, TAINT_PREFIX, UNSCHEDULABLE, Node, Taint
 from kschedx.model.api.pod import (

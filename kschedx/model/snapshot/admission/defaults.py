@@ -18,7 +18,7 @@ from collections import Counter
 from collections.abc import Callable, Mapping
 from itertools import chain
 from operator import is_
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 from kschedx.base.record import replace
 from kschedx.model.api.core import Namespace
@@ -63,10 +63,6 @@ _REVISION_HISTORY: Final = 10
 _UNITS: Final = ((10**9, ""), (10**6, "m"), (1, "n"))
 """The suffixes of a quantity, each after its size in billionths of a unit."""
 
-T = TypeVar("T", bound=Struct)
-Item = TypeVar("Item", bound=Object)
-W = TypeVar("W", bound=Workload)
-
 
 def with_defaults(snapshot: Snapshot, server: Release) -> Snapshot:
     """Return the snapshot with the API server defaults of the release `server` applied.
@@ -107,7 +103,7 @@ def with_referenced_template(item: Workload, snapshot: Snapshot) -> Workload:
     return item if referenced is None else item.with_template_of(referenced)
 
 
-def apply_defaults(item: Item, server: Release) -> Item:
+def apply_defaults[Item: Object](item: Item, server: Release) -> Item:
     """Return the object with the API server's defaults applied."""
     rule = _RULES.get(type(item))
     if rule is None and isinstance(item, Workload):
@@ -116,22 +112,22 @@ def apply_defaults(item: Item, server: Release) -> Item:
     return item if rule is None else rule(item, server)
 
 
-def _fill(item: T, **defaults: Any) -> T:
+def _fill[T: Struct](item: T, **defaults: Any) -> T:
     """Return the item with these defaults filled into its unset fields."""
     missing = {name: value for name, value in defaults.items() if getattr(item, name) in (None, "")}
     return replace(item, **missing) if missing else item
 
 
-def _set(item: T, **fields: Any) -> T:
+def _set[T: Struct](item: T, **fields: Any) -> T:
     """Return a copy with these fields set, or the item itself if nothing changes."""
     changed = {name: value for name, value in fields.items() if getattr(item, name) is not value}
     return replace(item, **changed) if changed else item
 
 
-def _map_items(items: tuple[T, ...], change: Callable[[T], T]) -> tuple[T, ...]:
+def _map_items[T: Struct](items: tuple[T, ...], change: Callable[[T], T]) -> tuple[T, ...]:
     """Apply `change` to each item. Return the original tuple if no item changes."""
     changed = tuple(map(change, items))
-    return items if all(map(is_, changed, items)) else changed
+    return items if all(map(is_, changed, items, strict=False)) else changed
 
 
 def _with_fallback(quantities: Mapping[str, Quantity], fallback: Mapping[str, Quantity]) -> Any:
@@ -397,7 +393,7 @@ def _job_defaults(job: Job, server: Release) -> Job:
     return _set(job, spec=_set(spec, template=template_defaults(spec.template)))
 
 
-def _custom_workload_defaults(item: W, server: Release) -> W:
+def _custom_workload_defaults[W: Workload](item: W, server: Release) -> W:
     return item.with_each_template(template_defaults)
 
 

@@ -198,7 +198,7 @@ def last_applied_manifest(item: Object) -> dict[str, Any] | None:
     """Return the manifest in kubectl's last-applied annotation; None if absent or unreadable."""
     try:
         return msgspec.json.decode(item.metadata.annotations.get(LAST_APPLIED, ""), type=dict)
-    except (msgspec.DecodeError, RecursionError):
+    except msgspec.DecodeError, RecursionError:
         return None
 
 

@@ -5,7 +5,7 @@ so the written object carries its links as a fact, and so does a workload in a s
 """
 
 from collections.abc import Collection, Iterator
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 from kschedx.base.caching import cached_for_last
 from kschedx.base.lazy_regex import lazy_compile
@@ -19,8 +19,6 @@ from kschedx.model.snapshot.admission.pod_security import template_in
 from kschedx.model.snapshot.admission.requirements import items_at, mounts_in
 from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.model.snapshot.snapshot import Snapshot, key_of
-
-T = TypeVar("T", bound=Object)
 
 _NUMBER: Final = lazy_compile(r"(?:(?<![a-z0-9])|(?<=-p))(?<!\d\.)(\d{1,5})(?![a-z0-9]|\.\d)")
 """Matches the number in :8080, PORT_8080 and -p8080, but none in a checksum or an IP address."""
@@ -97,13 +95,13 @@ def _has_unread_settings(spec: Value, mounted: Collection[str]) -> bool:
     return any(source.get(field) for source in sources for field in _SETTINGS_VOLUMES)
 
 
-def with_pod_links(item: T, whole: Any) -> T:
+def with_pod_links[T: Object](item: T, whole: Any) -> T:
     """Return a written object with the links in `whole`, its document with all fields."""
     links = pod_links_in(item, whole)
     return item if links is None else with_facts(item, links=links)
 
 
-def with_edited_pod_links(item: T, part: Any) -> T:
+def with_edited_pod_links[T: Object](item: T, part: Any) -> T:
     """Add to the links of a workload from a snapshot file those that an edit sets.
 
     `part` is the workload as plain JSON values, with the fields that the edit sets, and perhaps

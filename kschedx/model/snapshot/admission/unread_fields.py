@@ -12,13 +12,13 @@ the CRD which kschedx knows.
 
 from collections.abc import Iterator
 from functools import cache
-from typing import Any, Self, TypeVar
+from typing import Any, Self
 
 from kschedx.base.record import Record, asdict, replace
 from kschedx.base.words import join_few_names, printable
 from kschedx.model.api.core import ServiceAccount
 from kschedx.model.api.facts import UnknownFields
-from kschedx.model.api.meta import M, Object, with_facts
+from kschedx.model.api.meta import HasMetadata, Object, with_facts
 from kschedx.model.api.release import Release
 from kschedx.model.api.saved_facts import RequiredObject, StartSettings
 from kschedx.model.api.schema import read_generated_table
@@ -38,9 +38,6 @@ from kschedx.model.snapshot.admission.start_settings import start_settings_in, s
 from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.model.snapshot.kinds import KINDS_WITH_FULL_TEMPLATE
 from kschedx.model.snapshot.snapshot import Snapshot
-
-T = TypeVar("T", bound=Object)
-W = TypeVar("W", bound=PodOwner)
 
 
 class UnreadFields(Record):
@@ -66,12 +63,12 @@ class UnreadFields(Record):
         """The values that are known, by their names."""
         return {name: value for name, value in asdict(self).items() if value is not None}
 
-    def set_on(self, item: M) -> M:
+    def set_on[M: HasMetadata](self, item: M) -> M:
         """Return an object or a template with the known values. It keeps its other facts."""
         return with_facts(item, **self.known)
 
 
-def without_unread_fields(item: T) -> T:
+def without_unread_fields[T: Object](item: T) -> T:
     """Return the object without the facts that stand for its unread fields."""
     return with_facts(item, **asdict(UnreadFields()))
 
@@ -93,7 +90,7 @@ def volumes_in(item: Object, part: Any) -> list[str]:
     return [str(volume.get("name")) for volume in volumes]
 
 
-def with_unread_fields(item: T, whole: Any, mounted: list[str] | None = None) -> T:
+def with_unread_fields[T: Object](item: T, whole: Any, mounted: list[str] | None = None) -> T:
     """Return the object with facts for the unread fields in `whole`.
 
     If `whole` has only some of the fields, `mounted` names the volumes that count as mounted
@@ -108,7 +105,7 @@ def with_unread_fields(item: T, whole: Any, mounted: list[str] | None = None) ->
     return unread.set_on(item)
 
 
-def with_unread_fields_of(item: T, source: Object, cluster: Snapshot) -> T:
+def with_unread_fields_of[T: Object](item: T, source: Object, cluster: Snapshot) -> T:
     """Give `item` the unread fields of `source`, whose pod template it shares."""
     return UnreadFields.of(source, cluster).set_on(item)
 
@@ -120,7 +117,7 @@ def workload_of_next_pods(item: Object | None, cluster: Snapshot) -> Workload | 
     return item if isinstance(item, Workload) else None
 
 
-def with_start_in_template(item: W, cluster: Snapshot, *, is_draft: bool) -> W:
+def with_start_in_template[W: PodOwner](item: W, cluster: Snapshot, *, is_draft: bool) -> W:
     """Copy what a workload's pods need to start into the facts of its pod template.
 
     That way, each revision has its own start settings, requirements and ServiceAccount. With
@@ -176,7 +173,7 @@ def describe_added_settings(old: Object, new: Object, cluster: Snapshot) -> str:
     return ""
 
 
-def with_edited_unread_fields(item: T, before: Any, after: Any) -> T:
+def with_edited_unread_fields[T: Object](item: T, before: Any, after: Any) -> T:
     """Update the facts of a workload from a snapshot file after an edit, such as a patch.
 
     `before` and `after` are the workload as plain JSON values. They have only the saved fields and
@@ -205,7 +202,7 @@ def with_edited_unread_fields(item: T, before: Any, after: Any) -> T:
     return item
 
 
-def _with_edited_traits(item: T, before: Any, after: Any) -> T:
+def _with_edited_traits[T: Object](item: T, before: Any, after: Any) -> T:
     """Give a saved object the traits that an edit adds, and take away those that it removes."""
     old_traits = traits_in(item, before)
     new_traits = traits_in(item, after)
@@ -240,7 +237,7 @@ def with_unread_fields_saved(saved: Snapshot, source: Snapshot) -> Snapshot:
     return saved.with_objects(changed)
 
 
-def with_saved_unread_fields(stored: T, item: Object, source: Snapshot) -> T:
+def with_saved_unread_fields[T: Object](stored: T, item: Object, source: Snapshot) -> T:
     """Give `stored`, the form of `item` in a snapshot file, the unread fields that it may have."""
     unread = UnreadFields.of(item, source)
     if unread.start_settings is not None:
@@ -285,7 +282,7 @@ def _unknown_fields(type_name: str, path: str, value: Any) -> Iterator[tuple[str
                 yield f"{path}{name}", child
 
 
-def with_unknown_fields(item: T, whole: Any) -> T:
+def with_unknown_fields[T: Object](item: T, whole: Any) -> T:
     """Return an operator's resource with a fact about the fields that no known CRD defines."""
     unknown = sorted(_unknown_fields(item.kind_name, "", whole), key=repr)
     if not unknown:

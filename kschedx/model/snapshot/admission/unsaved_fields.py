@@ -43,7 +43,7 @@ def digest_of_unsaved_fields(
     try:
         unsaved = [_unsaved_fields(template, ignored_annotations) for template in templates]
         text = msgspec.json.encode(unsaved, order="sorted", enc_hook=str)
-    except (WrongTypeError, RecursionError, TypeError):
+    except WrongTypeError, RecursionError, TypeError:
         return None
     return hashlib.sha256(text).hexdigest()[:_DIGEST_LENGTH]
 

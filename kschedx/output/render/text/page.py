@@ -12,10 +12,11 @@ from __future__ import annotations
 import io
 import textwrap
 from collections.abc import Iterable, Mapping, Sequence
+from functools import cached_property
 from typing import TYPE_CHECKING, Final
 
 from kschedx.base.lazy_regex import lazy_compile
-from kschedx.base.record import Record, cached_property, field
+from kschedx.base.record import Record, field
 from kschedx.base.words import Paragraph, format_count
 from kschedx.output.reports.report import PodReport, Report
 

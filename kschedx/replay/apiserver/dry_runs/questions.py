@@ -13,7 +13,7 @@ the earlier steps.
 import json
 import re
 from collections.abc import Collection, Iterator
-from typing import Final, Literal, TypeVar
+from typing import Final, Literal
 
 from kschedx.base.record import Record, replace
 from kschedx.model.api.additions import RealPod
@@ -48,7 +48,6 @@ from kschedx.replay.apiserver.proposal import Proposal
 from kschedx.replay.apiserver.validation.refusals import placeholders_in
 from kschedx.replay.apiserver.write import DryRunResult, Stored, Write
 
-W = TypeVar("W", bound=Workload)
 DryRunVerb = Literal["create", "merge", "apply", "replace", "get"]
 _KUBECTL_MANAGERS: Final = {
     "apply": KUBECTL.field_manager,
@@ -352,7 +351,7 @@ def _describe_failure(reply: Reply) -> str:
     return f'its dry run fails with "{reply.message}"'
 
 
-def with_real_pod(item: W, result: DryRunResult) -> W:
+def with_real_pod[W: Workload](item: W, result: DryRunResult) -> W:
     """Return the workload with the result of its pod's dry run in the facts of its template.
 
     The simulation then refuses the workload's new pods, or changes them, as the real server did.

@@ -16,9 +16,10 @@ previous release, as Helm does.
 """
 
 from collections.abc import Iterator
+from functools import cached_property
 from typing import Any, Final
 
-from kschedx.base.record import Record, cached_property
+from kschedx.base.record import Record
 from kschedx.model.api.core import Namespace
 from kschedx.model.api.node import Node
 from kschedx.model.api.pod import Pod

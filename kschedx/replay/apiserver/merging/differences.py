@@ -38,7 +38,7 @@ class FieldChange(Record):
         """Show no value, which may be secret."""
         return format_path(self.path)
 
-    def overlaps(self, other: "FieldChange") -> bool:
+    def overlaps(self, other: FieldChange) -> bool:
         """Return whether the two changes are of the same field, or one field contains the other."""
         pairs = zip(self.path, other.path, strict=False)
         return all(step == other_step for step, other_step in pairs)

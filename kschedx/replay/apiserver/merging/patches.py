@@ -161,7 +161,7 @@ def _resolve_pointer(value: Any, pointer: str) -> Any:
     for key in map(unescape_key, pointer.split("/")[1:]):
         try:
             value = value[int(key)] if isinstance(value, list) else value[key]
-        except (LookupError, TypeError, ValueError):
+        except LookupError, TypeError, ValueError:
             raise _missing_path_error(pointer) from None
     return value
 

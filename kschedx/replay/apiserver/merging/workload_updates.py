@@ -150,7 +150,7 @@ def _with_empty_fields(saved: Any, stated: Any) -> Any:
     empty values. They are needed because a manifest uses them to reset a field.
     """
     if isinstance(stated, list) and isinstance(saved, list) and len(saved) == len(stated):
-        return list(map(_with_empty_fields, saved, stated))
+        return list(map(_with_empty_fields, saved, stated, strict=False))
     if not isinstance(stated, dict) or not isinstance(saved, dict):
         return saved
     restored = dict(saved)

@@ -8,7 +8,7 @@ document, and finds parts of one.
 
 import json
 from base64 import b64encode
-from typing import Any, TypeVar
+from typing import Any
 
 from kschedx.input.files.old_versions import to_current_version, with_original_version
 from kschedx.model.api.convert import convert
@@ -20,10 +20,8 @@ from kschedx.model.snapshot.admission.defaults import apply_defaults
 from kschedx.model.snapshot.admission.field_owners import LAST_APPLIED
 from kschedx.model.snapshot.custom_resources import value_at
 
-T = TypeVar("T", bound=Object)
 
-
-def typed_without_defaults(document: Value, kind: type[T]) -> T:
+def typed_without_defaults[T: Object](document: Value, kind: type[T]) -> T:
     """Convert a document to the type `kind`, without adding defaults. Raises WrongTypeError."""
     version = str(document.get("apiVersion", ""))
     kind_name = str(document.get("kind", ""))
@@ -31,7 +29,7 @@ def typed_without_defaults(document: Value, kind: type[T]) -> T:
     return with_original_version(item, version)
 
 
-def typed_with_defaults(document: Value, kind: type[T], release: Release) -> T:
+def typed_with_defaults[T: Object](document: Value, kind: type[T], release: Release) -> T:
     """Convert a document to the type `kind`, with the server's defaults. Raises WrongTypeError."""
     return apply_defaults(typed_without_defaults(document, kind), release)
 

@@ -46,7 +46,7 @@ class KnownObjects:
         self._disowned: dict[ObjectName, frozenset[str]] = {}
         """The fields of each spec that were taken out of a last manifest which the input lacks."""
 
-    def copy(self) -> "KnownObjects":
+    def copy(self) -> KnownObjects:
         """Return a copy that later writes do not share with this instance."""
         other = copy.copy(self)
         other._written = dict(self._written)

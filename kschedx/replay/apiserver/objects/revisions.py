@@ -74,7 +74,7 @@ class Revisions:
         self._versions: dict[ObjectName, tuple[_Version, ...]] = {}
         """For each updated workload, its version before the first update and the later ones."""
 
-    def copy(self) -> "Revisions":
+    def copy(self) -> Revisions:
         other = copy.copy(self)
         other._versions = dict(self._versions)
         return other

@@ -12,11 +12,11 @@ A group's `statuses` are its entries in the autoscaler's status, and are empty i
 """
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from functools import cache
+from functools import cache, cached_property
 from typing import Final
 
 from kschedx.base.overlay import changed_keys
-from kschedx.base.record import cached_property, replace
+from kschedx.base.record import replace
 from kschedx.model.api.pod import Pod
 from kschedx.model.cluster.clock import age_of
 from kschedx.model.cluster.nodes.pools import autoscaler_status

@@ -12,9 +12,10 @@ Differences: groups whose nodes cannot be told apart count as one.
 
 from collections import Counter
 from collections.abc import Hashable
+from functools import cached_property
 from typing import Final
 
-from kschedx.base.record import Record, cached_property, replace
+from kschedx.base.record import Record, replace
 from kschedx.model.api.cluster_autoscaler import BackoffInfo, NodeGroupStatus
 from kschedx.model.api.node import SIMULATED_FAILURE_CONDITION
 from kschedx.model.api.optional import RESOURCE_SLICE
@@ -117,7 +118,7 @@ class NodeGroup(Record, eq=False, dict=True):
         counts = Counter({zone: len(self.nodes & names) for zone, names in nodes_by_zone.items()})
         return +counts  # drops the zones with a count of 0
 
-    def shares_maximum_with(self, other: "NodeGroup") -> bool:
+    def shares_maximum_with(self, other: NodeGroup) -> bool:
         """Return whether new nodes of `other` count against this group's maximum size."""
         return other is self or (self.shared_maximum is not None and other.pool == self.pool)
 

@@ -15,10 +15,10 @@ for the pods that every one of its templates takes. Limits for the whole cluster
 
 from collections import Counter, deque
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from functools import cache
-from typing import Final, TypeVar
+from functools import cache, cached_property
+from typing import Final
 
-from kschedx.base.record import Record, cached_property
+from kschedx.base.record import Record
 from kschedx.base.work import extra_work_limit
 from kschedx.model.api.quantity import CPU, MEMORY
 from kschedx.model.cluster.views.cluster_view import ClusterView
@@ -32,7 +32,6 @@ from kschedx.replay.autoscalers.cluster_autoscaler.pods import EqualPods
 from kschedx.replay.autoscalers.cluster_autoscaler.templates import Template
 from kschedx.replay.engine.scheduler import Scheduler
 
-T = TypeVar("T")
 Choose = Callable[[int], int]
 """A function that takes a number of options, and returns the index of the one to pick."""
 
@@ -231,7 +230,7 @@ def _fits(replicas: EqualPods, node: str, packing: Packing) -> bool:
     return rules is not None and rules.fits(packing.node(node))
 
 
-def _for_each_choice(replay: Callable[[Choose], T]) -> Iterator[T]:
+def _for_each_choice[T](replay: Callable[[Choose], T]) -> Iterator[T]:
     """Yield the results of `replay` for different sequences of choices, breadth first.
 
     The first replay always picks option 0. Each option that a replay passes over is queued as the

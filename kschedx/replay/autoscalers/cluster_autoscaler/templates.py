@@ -12,9 +12,10 @@ known, unless its pool has nodes in another zone.
 """
 
 from collections.abc import Collection, Hashable, Iterator, Sequence
+from functools import cached_property
 from typing import Final
 
-from kschedx.base.record import Record, cached_property, replace
+from kschedx.base.record import Record, replace
 from kschedx.model.api.cluster_autoscaler import DAEMON_POD_ANNOTATION
 from kschedx.model.api.node import Node
 from kschedx.model.api.pod import Pod

@@ -11,7 +11,7 @@ Upstream: sigs.k8s.io/karpenter pkg/controllers/state/cluster.go (v1.15.0).
 from collections.abc import Callable, Collection, Hashable, Iterable, Mapping, Sequence
 from collections.abc import Set as AbstractSet
 from operator import attrgetter
-from typing import Any, Generic, TypeVar
+from typing import Any
 
 from kschedx.base.caching import LazyDict
 from kschedx.base.overlay import Grouping, KeyOrder, changed_keys, updated_mapping
@@ -24,9 +24,6 @@ from kschedx.model.ecosystem.karpenter import INITIALIZED, INSTANCE_TYPE, NODE_P
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.autoscalers.karpenter.state import StateNode
 
-G = TypeVar("G", bound=Hashable)
-T = TypeVar("T")
-
 
 class StateNodes(Record):
     """The nodes and launched NodeClaims at one moment."""
@@ -38,7 +35,7 @@ class StateNodes(Record):
     )
     """The indexes behind `group_nodes`. All `StateNodes` from one `ClusterState` share them."""
 
-    def group_nodes(
+    def group_nodes[G: Hashable](
         self, groups_of: Callable[[StateNode], Collection[G]]
     ) -> Mapping[G, AbstractSet[str]]:
         """Return the nodes' provider IDs by group. `groups_of(node)` lists a node's groups."""
@@ -68,7 +65,7 @@ def _is_being_deleted(node: StateNode) -> tuple[bool]:
     return (node.is_being_deleted,)
 
 
-class _Index(Generic[T]):
+class _Index[T]:
     """Looks up objects of one kind by the value of a field, such as pods by their node's name."""
 
     def __init__(self, value_of: Callable[[T], str]) -> None:

@@ -10,10 +10,11 @@ buildDaemonOverheadGroups.
 """
 
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
+from functools import cached_property
 
 from kschedx.base.caching import cached_for_last
 from kschedx.base.overlay import Overlay
-from kschedx.base.record import cached_property, replace
+from kschedx.base.record import replace
 from kschedx.model.api.karpenter import NodePool
 from kschedx.model.api.meta import ObjectMeta
 from kschedx.model.api.pod import Affinity, NodeAffinity, Pod

@@ -8,10 +8,10 @@ Upstream: sigs.k8s.io/karpenter pkg/controllers/provisioning/scheduling/existing
 """
 
 from collections.abc import Collection, Hashable, Iterable, Mapping
-from functools import reduce
+from functools import cached_property, reduce
 
 from kschedx.base.caching import LazyDict
-from kschedx.base.record import Record, cached_property
+from kschedx.base.record import Record
 from kschedx.base.work import Units, charge_work
 from kschedx.model.api.node import Taint
 from kschedx.model.api.pod import Pod

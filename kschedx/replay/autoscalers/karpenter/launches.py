@@ -12,10 +12,11 @@ After repeated refusals, a whole capacity type of a NodePool counts as unavailab
 """
 
 from collections.abc import Iterator, Mapping
+from functools import cached_property
 from itertools import takewhile
 from typing import Final
 
-from kschedx.base.record import Record, cached_property
+from kschedx.base.record import Record
 from kschedx.model.api.karpenter import (
     REGISTRATION_FAILED,
     REGISTRATION_HEALTHY,

@@ -196,7 +196,7 @@ class NodePoolChangeSearch(Record):
         widened_requirements = template_requirements(self._widen(values).node_pool)
         return all(widened_requirements[key].allows(value) for key, value in values)
 
-    def _widen(self, values: _LabelValues) -> "_Widened":
+    def _widen(self, values: _LabelValues) -> _Widened:
         """Return the NodePool with its requirements changed to allow `values`, where possible."""
         requirements = list(self.node_pool.requirements)
         changes = []

@@ -12,9 +12,10 @@ each type has.
 """
 
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
+from functools import cached_property
 
 from kschedx.base.caching import cached_for_recent
-from kschedx.base.record import Record, cached_property, replace
+from kschedx.base.record import Record, replace
 from kschedx.model.api.karpenter import NodePool
 from kschedx.model.api.meta import ObjectMeta
 from kschedx.model.api.node import Node, NodeSpec, NodeStatus

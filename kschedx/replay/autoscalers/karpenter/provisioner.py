@@ -17,11 +17,12 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
+from functools import cached_property
 from itertools import count
 from typing import Final
 
 from kschedx.base.caching import cached_for_last, cached_for_recent
-from kschedx.base.record import Record, cached_property, field, replace
+from kschedx.base.record import Record, field, replace
 from kschedx.base.work import Units, charge_work
 from kschedx.model.api.core import Namespace
 from kschedx.model.api.karpenter import NodeClaim, NodePool

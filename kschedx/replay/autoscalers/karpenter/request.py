@@ -10,9 +10,10 @@ Upstream: sigs.k8s.io/karpenter pkg/controllers/provisioning/scheduling/preferen
 from __future__ import annotations
 
 from collections.abc import Hashable, Mapping
+from functools import cached_property
 from typing import Final
 
-from kschedx.base.record import Record, cached_property, replace
+from kschedx.base.record import Record, replace
 from kschedx.model.api.node import PREFER_NO_SCHEDULE
 from kschedx.model.api.pod import Affinity, Pod, PodAffinity, Toleration
 from kschedx.model.cluster.views.pod_view import replica_key, spec_text

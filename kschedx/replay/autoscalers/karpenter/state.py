@@ -9,9 +9,9 @@ Upstream: sigs.k8s.io/karpenter pkg/controllers/state/statenode.go (v1.15.0).
 """
 
 from collections.abc import Mapping, Sequence
+from functools import cached_property
 from typing import Final
 
-from kschedx.base.record import cached_property
 from kschedx.model.api.karpenter import NodeClaim
 from kschedx.model.api.meta import StringMap
 from kschedx.model.api.node import NO_EXECUTE, NO_SCHEDULE, Node, Taint

@@ -30,7 +30,7 @@ class FilterResult(enum.IntEnum):
     """
 
 
-# For code that runs for every node: Python 3.11 takes long to find a member of an enum.
+# For code that runs for every node: a global name is found faster than a member of an enum.
 FITS: Final = FilterResult.FITS
 NOT_CHECKED: Final = FilterResult.NOT_CHECKED
 UNSCHEDULABLE: Final = FilterResult.UNSCHEDULABLE

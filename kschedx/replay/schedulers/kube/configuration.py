@@ -12,7 +12,7 @@ is still an error.
 """
 
 from collections.abc import Iterator, Mapping, Sequence
-from typing import Any, Final, TypeAlias
+from typing import Any, Final
 
 from kschedx.base.record import Record, field
 from kschedx.base.similar import closest_names
@@ -96,7 +96,7 @@ def _strings_in(value: Any) -> Iterator[str]:
             yield from _strings_in(part)
 
 
-FieldSchema: TypeAlias = "Mapping[str, FieldSchema] | tuple[FieldSchema] | None"
+type FieldSchema = "Mapping[str, FieldSchema] | tuple[FieldSchema] | None"
 """The schema of a value in the scheduler configuration.
 
 A mapping describes an object and lists its allowed fields. A tuple describes a list and holds the

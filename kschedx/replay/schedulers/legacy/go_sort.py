@@ -10,9 +10,7 @@ would trigger it.
 """
 
 from collections.abc import Callable, Iterable
-from typing import Final, Generic, TypeVar
-
-T = TypeVar("T")
+from typing import Final
 
 _MAX_INSERTION_SORT_LENGTH: Final = 12
 """Maximum length of a range that is sorted by insertion sort."""
@@ -29,14 +27,14 @@ equal the pivot.
 """
 
 
-def go_sorted(items: Iterable[T], rank: Callable[[T], int]) -> list[T]:
+def go_sorted[T](items: Iterable[T], rank: Callable[[T], int]) -> list[T]:
     """Sort the items by ascending rank, leaving ties in the order that Go's sort gives."""
     sorting = _Sorting([(rank(item), item) for item in items])
     sorting.sort(0, len(sorting.pairs))
     return [item for _, item in sorting.pairs]
 
 
-class _Sorting(Generic[T]):
+class _Sorting[T]:
     """An in-place quicksort of (rank, item) pairs. Index ranges exclude their end."""
 
     def __init__(self, pairs: list[tuple[int, T]]) -> None:

@@ -9,21 +9,20 @@ the counts can be updated without copying them all.
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from typing import Generic, NamedTuple, TypeVar
+from typing import NamedTuple
 
 from kschedx.base.record import Record, field
 from kschedx.model.cluster.scheduling.affinity import AffinityTerm
 from kschedx.replay.engine.causes.cause import Cause
 from kschedx.replay.engine.causes.neighbours import PodAntiAffinityConflict, RepelledByPod
 
-K = TypeVar("K", bound=str | tuple[str, ...])
 """The type of a topology key, and also of the label value that names a domain.
 
 It is a string, or a tuple of strings if several keys together define a domain.
 """
 
 
-class Match(NamedTuple, Generic[K]):
+class Match[K: str | tuple[str, ...]](NamedTuple):
     """A pod that matches an affinity term, with the topology domain that it runs in."""
 
     pair: tuple[K, K]
@@ -33,7 +32,7 @@ class Match(NamedTuple, Generic[K]):
     term: AffinityTerm
 
 
-class PairCounts(Record, Generic[K]):
+class PairCounts[K: str | tuple[str, ...]](Record):
     """Immutable match counts per topology domain. An updated copy stores only the differences."""
 
     base: Mapping[tuple[K, K], Sequence[Match[K]]]

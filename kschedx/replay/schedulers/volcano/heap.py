@@ -10,12 +10,9 @@ gives different results once sort keys have changed.
 """
 
 from collections.abc import Callable, Iterable
-from typing import Generic, TypeVar
-
-T = TypeVar("T")
 
 
-class Heap(Generic[T]):
+class Heap[T]:
     """A binary heap that pops the smallest item first.
 
     It is not reordered when the sort keys of its items change.

@@ -12,7 +12,7 @@ Differences: none.
 
 from collections import defaultdict
 from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence, Set
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 from kschedx.model.api.optional import VOLCANO
 from kschedx.model.api.pod import Pod
@@ -94,9 +94,6 @@ class SessionCluster(ClusterView):
             self._refresh_affinity_nodes()
 
 
-T = TypeVar("T")
-
-
 class SessionCache:
     """A cache of per-node results, each valid until the pods on its node change."""
 
@@ -124,7 +121,7 @@ class SessionCache:
             yield from dict.fromkeys(self._changes[position:])
         self._positions[cache_key] = len(self._changes)
 
-    def results_by_node(
+    def results_by_node[T](
         self, cache_key: Hashable, compute: Callable[[NodeInfo], T | None]
     ) -> Mapping[str, T]:
         """Return the results of `compute(node)` that are not None, by node name, in any order.

@@ -8,7 +8,7 @@ kind that need no simulation are in `model/api/workloads/workload.py`.
 
 from abc import ABC, abstractmethod
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from typing import ClassVar, Generic, TypeVar, cast
+from typing import ClassVar, cast
 
 from kschedx.base.record import Record
 from kschedx.model.api.pod import PodTemplate
@@ -22,8 +22,6 @@ from kschedx.replay.simulate.live_pod import LivePod
 from kschedx.replay.simulate.pod_limit import pod_limit
 from kschedx.replay.simulate.world import World
 
-W = TypeVar("W", bound=Workload)
-
 
 class MissedDeadline(Record):
     """A progress deadline that a rollout has missed."""
@@ -33,7 +31,7 @@ class MissedDeadline(Record):
     deadline_seconds: int
 
 
-class Controller(ABC, Generic[W]):
+class Controller[W: Workload](ABC):
     """The base class of controllers, which create and delete the pods of one workload.
 
     Each instance belongs to one simulation and keeps its own state. Subclasses must implement only

@@ -118,7 +118,7 @@ class _SettledPods:
     @classmethod
     def of(cls, world: World, item: DaemonSet, revisions: Revisions) -> Self:
         """Return the shared index, and build it first if there is none for these arguments."""
-        key = cls, Owner.of(item)
+        key: tuple[type, Owner] = cls, Owner.of(item)
         cached: Self | None = world.initial.shared.get(key)
         if cached is None or cached.inputs != (item, revisions):
             cached = world.initial.shared[key] = cls(world, item, revisions)

@@ -16,7 +16,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
-from typing import ClassVar, TypeVar, cast
+from typing import ClassVar, cast
 
 from kschedx.base.record import replace
 from kschedx.base.words import format_count, inflect, join_names
@@ -48,8 +48,6 @@ from kschedx.replay.simulate.controllers.statefulset import StatefulSetControlle
 from kschedx.replay.simulate.live_pod import LivePod
 from kschedx.replay.simulate.named_pods import MAX_SET_SIZE, basis_of, replacement_for
 from kschedx.replay.simulate.world import World
-
-T = TypeVar("T")
 
 
 def max_pods_to_add(max_surge: int, actual: int, wanted: int) -> int:
@@ -161,7 +159,7 @@ class OrderedController(Controller[NamedPods]):
 
     # The plan of a rollout
 
-    def _setting(self, path: str, default: T) -> T:
+    def _setting[T](self, path: str, default: T) -> T:
         """Return a field below the custom resource's `spec`; `default` if it is not known."""
         value: T = self.resource.value(path, default) if self.resource and path else default
         return value

@@ -21,12 +21,13 @@ from kschedx.model.api.pod import PodTemplate
 from kschedx.model.api.policy import ResourceQuota
 from kschedx.model.api.workloads.replicaset import ReplicaSet, ReplicaSetSpec, ReplicationController
 from kschedx.model.api.workloads.rollable import Rollable
+from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.admission.quotas import replica_set_refusal
 from kschedx.model.cluster.clock import Seconds
 from kschedx.model.cluster.views.pod_view import PodView
 from kschedx.model.cluster.workloads.ownership import Owner, owner_of
 from kschedx.model.cluster.workloads.revisions import without_hash
-from kschedx.replay.simulate.controllers.controller import Controller, W, cap_pods_to_create
+from kschedx.replay.simulate.controllers.controller import Controller, cap_pods_to_create
 from kschedx.replay.simulate.controllers.deletion_order import DeletionOrder
 from kschedx.replay.simulate.controllers.templates import reference_to
 from kschedx.replay.simulate.initial_state import SIMULATED_UID_PREFIX
@@ -34,7 +35,7 @@ from kschedx.replay.simulate.live_pod import LivePod
 from kschedx.replay.simulate.world import World
 
 
-class ReplicaController(Controller[W]):
+class ReplicaController[W: Workload](Controller[W]):
     """The base class of controllers that keep a set number of pods, as a ReplicaSet does.
 
     The pods get generated names.

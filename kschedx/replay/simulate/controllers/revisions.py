@@ -9,7 +9,7 @@ Differences: old revisions are never removed.
 """
 
 from collections.abc import Sequence
-from typing import Self, TypeVar
+from typing import Self
 
 from kschedx.base.record import Record, field, replace
 from kschedx.model.api.pod import PodTemplate
@@ -22,8 +22,6 @@ from kschedx.replay.simulate.controllers.controller import Controller
 from kschedx.replay.simulate.controllers.templates import template_hash
 from kschedx.replay.simulate.live_pod import LivePod
 from kschedx.replay.simulate.world import World
-
-R = TypeVar("R", bound=Rollable)
 
 
 class Revisions(Record):
@@ -57,7 +55,7 @@ class Revisions(Record):
         return replace(self, current_revision=self.update_revision)
 
 
-class RevisionController(Controller[R]):
+class RevisionController[R: Rollable](Controller[R]):
     """Base of the controllers that tell old pods from new ones by a revision label."""
 
     def __init__(self, world: World, owner: Owner) -> None:

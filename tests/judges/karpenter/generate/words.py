@@ -3,7 +3,7 @@
 from collections.abc import Sequence
 from typing import Final
 
-from tests.judges.kube_scheduler.generate.draw import Draw, Object, T
+from tests.judges.kube_scheduler.generate.draw import Draw, Object
 
 AWS: Final = "karpenter.k8s.aws"
 CAPACITY: Final = "karpenter.sh/capacity-type"
@@ -30,7 +30,7 @@ def condition(kind: str, status: str = "True", reason: str = "") -> Object:
     }
 
 
-def several(draw: Draw, choices: Sequence[T], least: int = 1) -> list[T]:
+def several[T](draw: Draw, choices: Sequence[T], least: int = 1) -> list[T]:
     """Draw at least so many different ones, in any order."""
     return draw.sample(choices, draw.whole(least, len(choices)))
 

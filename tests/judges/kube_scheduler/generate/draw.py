@@ -2,10 +2,9 @@
 
 import random
 from collections.abc import Sequence
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 Object = dict[str, Any]
-T = TypeVar("T")
 
 HOSTNAME: Final = "kubernetes.io/hostname"
 ZONE: Final = "topology.kubernetes.io/zone"
@@ -42,15 +41,15 @@ class Draw:
         """Draw a whole number, both ends included."""
         return self.random.randint(low, high)
 
-    def pick(self, choices: Sequence[T]) -> T:
+    def pick[T](self, choices: Sequence[T]) -> T:
         """Draw one."""
         return self.random.choice(choices)
 
-    def sample(self, choices: Sequence[T], count: int) -> list[T]:
+    def sample[T](self, choices: Sequence[T], count: int) -> list[T]:
         """Draw that many different ones, in any order."""
         return self.random.sample(choices, count)
 
-    def some(self, choices: Sequence[T], probability: float = 0.5) -> list[T]:
+    def some[T](self, choices: Sequence[T], probability: float = 0.5) -> list[T]:
         """Keep each with this probability."""
         return [choice for choice in choices if self.chance(probability)]
 

@@ -12,7 +12,7 @@ Differences: selectors are checked first, so a device is reported as in use only
 
 from collections.abc import Iterable, Sequence
 from contextlib import suppress
-from typing import Final, TypeVar
+from typing import Final
 
 from kschedx.base.record import replace
 from kschedx.model.api.devices import DeviceTaint
@@ -49,13 +49,12 @@ from kschedx.replay.schedulers.kube.devices.requests import (
 )
 from kschedx.replay.schedulers.kube.devices.search import DeviceSearch, TooLongError
 
-C = TypeVar("C", bound=TooFewDevices)
 PARTITIONS_GATE: Final = "DRAPartitionableDevices"
 _MAX_SEARCH_STEPS: Final = 10_000
 """Maximum number of search steps spent on finding which request makes an allocation fail."""
 
 
-def with_findings(cause: C, state: PodDevices, node: NodeView) -> C:
+def with_findings[C: TooFewDevices](cause: C, state: PodDevices, node: NodeView) -> C:
     """Return the cause of a failed device allocation, with details for each request added."""
     wanted = state.unallocated_claims
     if state.extended_resources is not None and cause.resources:

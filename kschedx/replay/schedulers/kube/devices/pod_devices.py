@@ -13,8 +13,9 @@ exceeded their binding timeout.
 
 from collections.abc import Iterable, Sequence
 from datetime import datetime
+from functools import cached_property
 
-from kschedx.base.record import Record, cached_property, field
+from kschedx.base.record import Record, field
 from kschedx.model.api.devices import (
     AllocationResult,
     DeviceRequestAllocationResult,

@@ -13,9 +13,10 @@ the order of 1.36 for those versions too.
 
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
+from functools import cached_property
 from typing import Final
 
-from kschedx.base.record import Record, cached_property, field, replace
+from kschedx.base.record import Record, field, replace
 from kschedx.model.api.devices import (
     Device,
     DeviceTaint,

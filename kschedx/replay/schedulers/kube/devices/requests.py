@@ -11,9 +11,10 @@ Differences: none.
 """
 
 from collections.abc import Iterator, Mapping
+from functools import cached_property
 from typing import Final
 
-from kschedx.base.record import Record, cached_property, field
+from kschedx.base.record import Record, field
 from kschedx.model.api.devices import (
     ALL_DEVICES,
     DeviceCapacity,

@@ -13,10 +13,10 @@ Differences: claims of a PodGroup are not modelled.
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
+from functools import cached_property
 from typing import TYPE_CHECKING, Any, ClassVar, Final, Self
 
 from kschedx.base.durations import seconds_in_duration
-from kschedx.base.record import cached_property
 from kschedx.model.api.optional import DEVICE_CLASS
 from kschedx.model.api.plugin_args import DynamicResourcesArgs, invalid_args_error, read_args
 from kschedx.model.api.release import Release

@@ -168,7 +168,7 @@ def _avoided_controllers(annotation: str) -> list[tuple[str, str]]:
         entries: Any = json.loads(annotation)["preferAvoidPods"]
         controllers = [entry["podSignature"]["podController"] for entry in entries]
         return [(controller["kind"], controller["uid"]) for controller in controllers]
-    except (ValueError, LookupError, TypeError, RecursionError):
+    except ValueError, LookupError, TypeError, RecursionError:
         return []
 
 

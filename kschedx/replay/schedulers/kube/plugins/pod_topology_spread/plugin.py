@@ -17,10 +17,11 @@ from __future__ import annotations
 
 import math
 from collections.abc import Hashable, Iterable, Iterator, Mapping, Sequence
+from functools import cached_property
 from typing import Any, ClassVar, Final, Self
 
 from kschedx.base.caching import LazyDict
-from kschedx.base.record import Record, cached_property, replace
+from kschedx.base.record import Record, replace
 from kschedx.model.api.plugin_args import PodTopologySpreadArgs, invalid_args_error, read_args
 from kschedx.model.api.pod import Toleration, TopologySpreadConstraint
 from kschedx.model.api.release import Release
