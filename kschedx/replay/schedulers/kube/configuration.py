@@ -96,7 +96,7 @@ def _strings_in(value: Any) -> Iterator[str]:
             yield from _strings_in(part)
 
 
-type FieldSchema = "Mapping[str, FieldSchema] | tuple[FieldSchema] | None"
+type FieldSchema = Mapping[str, FieldSchema] | tuple[FieldSchema] | None
 """The schema of a value in the scheduler configuration.
 
 A mapping describes an object and lists its allowed fields. A tuple describes a list and holds the
@@ -125,7 +125,7 @@ _EXTENDER: Final = _plain_fields(
     ),
     "managedResources": (_plain_fields("name ignoredByScheduler"),),
 }
-_CONFIGURATION: Final = _plain_fields(
+_CONFIGURATION: Final[FieldSchema] = _plain_fields(
     "apiVersion kind parallelism enableProfiling enableContentionProfiling "
     "percentageOfNodesToScore podInitialBackoffSeconds podMaxBackoffSeconds delayCacheUntilActive"
 ) | {
