@@ -125,10 +125,12 @@ _EXTENDER: Final = _plain_fields(
     ),
     "managedResources": (_plain_fields("name ignoredByScheduler"),),
 }
-_CONFIGURATION: Final[FieldSchema] = _plain_fields(
-    "apiVersion kind parallelism enableProfiling enableContentionProfiling "
-    "percentageOfNodesToScore podInitialBackoffSeconds podMaxBackoffSeconds delayCacheUntilActive"
-) | {
+_CONFIGURATION: Final[FieldSchema] = {
+    **_plain_fields(
+        "apiVersion kind parallelism enableProfiling enableContentionProfiling "
+        "percentageOfNodesToScore podInitialBackoffSeconds podMaxBackoffSeconds "
+        "delayCacheUntilActive"
+    ),
     "leaderElection": _plain_fields(
         "leaderElect leaseDuration renewDeadline retryPeriod resourceLock resourceName "
         "resourceNamespace"
