@@ -6,6 +6,7 @@ from pathlib import Path
 
 import pytest
 
+from tests.findings.resources import postgres, zalando
 from tests.judges.updates.compare import as_list, output_of
 from tests.judges.updates.ways_out import CASES, NEW, web
 
@@ -68,6 +69,15 @@ def test_gentlest_way_that_works_is_printed(tmp_path, name):
         (r["label"], " ".join(r["lines"])) for r in fix["rows"] if r["label"] in ("Run", "Wait")
     ]
     assert rows == [("Run", " && ".join(before)), ("Wait", ""), *(("Run", each) for each in after)]
+
+
+@pytest.mark.parametrize("database", [postgres, zalando])
+def test_way_out_is_found_beside_the_resource_of_an_operator(tmp_path, database):
+    old, new = CASES["statefulset-size"]
+
+    fix = fix_for(tmp_path, [*old, database("1")], [*new, database("2")])
+
+    assert fix["steps"][0]["command"] == ORPHAN("statefulset")
 
 
 def test_no_command_is_printed_if_the_new_pods_would_not_run(tmp_path):

@@ -33,6 +33,7 @@ from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.selectors import SelectorError, parse_label_selector
 from kschedx.model.api.storage import SHARED_MODES, PersistentVolumeClaim
+from kschedx.model.api.workloads.named_pods import NamedPods
 from kschedx.model.api.workloads.rollable import Rollable, as_rollable
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.admission.webhooks import selects
@@ -234,7 +235,9 @@ def _as_fix(workaround: _Workaround, applied: SimulatedApply) -> Fix:
 def _possible_workarounds(target: Target, plan: ApplyPlan) -> Iterator[_Workaround]:
     """Yield the possible workarounds for a workload of a built-in kind, the gentlest first."""
     before = target.before
-    if before is None or BY_TYPE[type(before)].is_custom or target.why_not_simulated:
+    if before is None or isinstance(before, NamedPods):  # an operator's pods have no Kind
+        return
+    if BY_TYPE[type(before)].is_custom or target.why_not_simulated:
         return
     if not any(invalid.needs_recreation for invalid in target.refused_fields):
         yield from _strategy_patches(target, plan)
