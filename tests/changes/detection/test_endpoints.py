@@ -12,6 +12,7 @@ from tests.changes.detection.manifests import (
     deployment,
     manifest,
     messages,
+    named,
     running,
     saved,
 )
@@ -135,6 +136,16 @@ def test_without_a_cluster_only_a_base_makes_it_an_error(broken, tmp_path):
         ["note"],
         ["error"],
     ]
+
+
+@pytest.mark.parametrize(("tier", "is_doubted"), [("front", False), ("back", True)])
+def test_without_a_cluster_a_service_may_select_an_app_without_replicas(tier, is_doubted, tmp_path):
+    switched_off = merged(app(), ["spec"], {"replicas": 0})
+    items = switched_off, named(deployment(), "other"), service(tier=tier)
+
+    report = report_of("check", saved(tmp_path, *items), "--no-config", "--no-cluster")
+
+    assert ("selects no pod" in messages(report, "traffic")) is is_doubted
 
 
 def test_a_port_that_is_renamed_on_both_sides_leaves_a_gap(cluster, tmp_path):

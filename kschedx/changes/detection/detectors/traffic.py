@@ -195,12 +195,9 @@ def _doubts_without_cluster(service: Service, endpoints: Endpoints) -> Iterator[
         return
     selected = [backend for backend in backends if selects(service, backend.pod)]
     if not selected:
-        yield service_doubt(
-            service,
-            what,
-            "it selects no pod of these manifests",
-            subject=Uncertainty.SELECTED_PODS.of(),
-        )
+        if not _selects_a_template(service, endpoints.change):
+            why = "it selects no pod of these manifests"
+            yield service_doubt(service, what, why, subject=Uncertainty.SELECTED_PODS.of())
         return
     ports = unresolved_ports(service, (pod.spec for _, pod in selected), endpoints.minor)
     if ports and not any(endpoints.has_unknown_ports(workload) for workload, _ in selected):
@@ -212,3 +209,12 @@ def _doubts_without_cluster(service: Service, endpoints: Endpoints) -> Iterator[
             port_field(ports[0]),
             subject=Uncertainty.TARGET_PORT.of(ports[0].target_port),
         )
+
+
+def _selects_a_template(service: Service, change: ChangeResult) -> bool:
+    """Return whether a Service fits a workload, even one without pods, as with `replicas: 0`."""
+    return any(
+        target.shown_name.namespace == service.namespace
+        and service.spec.selector.items() <= target.template.metadata.labels.items()
+        for target in change.targets
+    )
