@@ -165,7 +165,7 @@ def test_the_rollback_comes_first_if_another_change_may_hide_behind_the_message(
 
     head, fixes = why(cell, items, tmp_path)
 
-    assert "it also changed its nodeSelector for pool=web to pool=apps" in head
+    assert "it also changed its nodeSelector from pool=web to pool=apps" in head
     assert "rollout undo" in fixes[0]
     assert "whether its other changes are in the way too" in fixes[1]
 

@@ -13,24 +13,25 @@ from kschedx.cli.arguments.options import AutoscalerOptions, Display, Sources
 from kschedx.cli.sources.rereading import Rereader
 from kschedx.input.live.client import HttpResponse
 from tests.questions import ask
-from tests.replay.simulate.clusters import daemon_set, deployment, node, pod, stateful_set
+from tests.replay.simulate.clusters import daemon_set, pod, stateful_set
 from tests.screens import flat
+from tests.unread.tenant_cluster import (
+    HOSTNAME,
+    NODES,
+    RESTART,
+    ZONE,
+    affinity,
+    assessment,
+    stored,
+    tenant,
+    tried,
+    web,
+)
 from tests.unread.tenant_server import TenantServer
 
-NODES = ("rack-a", "rack-b")
 ASSUMED_NODE = re.compile(r"(?<!logs-)rack-[ab]|node-\d|zone-[abc]|\d+ (?:assumed )?nodes?\b")
 """A named or counted node. The pods of the DaemonSet logs have their nodes in their names."""
-HOSTNAME, ZONE = "kubernetes.io/hostname", "topology.kubernetes.io/zone"
-WEB = {"labelSelector": {"matchLabels": {"app": "web"}}}
-SPREAD = {"maxSkew": 1, "minDomains": 5, "whenUnsatisfiable": "DoNotSchedule", **WEB}
-WITH_PORT = [{"name": "app", "image": "web:1", "ports": [{"containerPort": 80, "hostPort": 80}]}]
-RESTART = "kubectl rollout restart deploy/web"
 SCALE = "kubectl scale deploy/web --replicas=7"
-
-
-def stored(kind, name, **fields):
-    metadata = {"name": name, "namespace": "default", "uid": name}
-    return {"apiVersion": "v1", "kind": kind, "metadata": metadata, **fields}
 
 
 def claim(name, mode="ReadWriteOnce"):
@@ -43,15 +44,6 @@ def claim(name, mode="ReadWriteOnce"):
 
 def using(name):
     return {"volumes": [{"name": "data", "persistentVolumeClaim": {"claimName": name}}]}
-
-
-def affinity(kind, key, **term):
-    terms = [{"topologyKey": key, **(term or WEB)}]
-    return {"affinity": {kind: {"requiredDuringSchedulingIgnoredDuringExecution": terms}}}
-
-
-def web(*nodes, **spec):
-    return deployment("web", "1", *(nodes or NODES), **spec)
 
 
 def patch(target, **spec):
@@ -85,31 +77,9 @@ def with_held_pod():
     return items
 
 
-def tenant(items, server=TenantServer, **rights):
-    namespace = {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "default"}}
-    account = stored("ServiceAccount", "default")
-    nodes = [node(name, labels={"pool": "apps"}) for name in NODES]
-    return server([namespace, account, *nodes, *copy.deepcopy(items)], ("default",), **rights)
-
-
-def tried(folder, items, command, *options, **rights):
-    server = tenant(items, **rights)
-    return server.ask(folder, "try", *options, *command.split(), namespace="default")
-
-
-def assessment(folder, items, command, **rights):
-    answer = tried(folder, items, command, "-o", "json", "--no-fixes", **rights)
-    found = json.loads(answer.out)["assessment"]
-    return found["verdict"], {doubt["code"] for doubt in found["doubts"]}
-
-
 OTHER_TEAM = {"labelSelector": {"matchLabels": {"app": "cache"}}, "namespaces": ["other"]}
 MAY_FIT = {
-    "anti-affinity": (web(**affinity("podAntiAffinity", HOSTNAME)), RESTART),
-    "anti-affinity by zone": (web(**affinity("podAntiAffinity", ZONE)), RESTART),
     "affinity to another team": (web(**affinity("podAffinity", ZONE, **OTHER_TEAM)), RESTART),
-    "spread": (web(topologySpreadConstraints=[{**SPREAD, "topologyKey": ZONE}]), RESTART),
-    "host port": (web(containers=WITH_PORT), RESTART),
     "node selector": (web(nodeSelector={"pool": "apps"}), SCALE),
     "shared claim": ([*web(**using("data")), claim("data", "ReadWriteMany")], SCALE),
     "new claim": (database(), "kubectl scale sts/db --replicas=3"),

@@ -24,6 +24,7 @@ from kschedx.advice.trials.remedy_search import Proposal, RemedySearch
 from kschedx.advice.trials.search import ProposedEdits
 from kschedx.base.record import replace
 from kschedx.base.words import join_all
+from kschedx.diagnosis.diagnoses.workloads.refusals import PodSecurityViolated
 from kschedx.diagnosis.obstacles.obstacle import PodObstacle
 from kschedx.model.api.change import as_revision
 from kschedx.model.api.pod import Container, Pod, PodSpec, PodTemplate
@@ -95,11 +96,14 @@ def put_culprits_back(investigation: Investigation) -> PutPartsBack | None:
     """Return the edit that takes back the culprits of all obstacles, if the card needs one.
 
     A single obstacle has remedies of its own. It needs the edit only for a field that none of them
-    can put back, such as a volume, and only if the workload cannot be rolled back.
+    can put back, such as a volume, and only if the workload cannot be rolled back. What Pod
+    Security forbids has no such remedy either, and seldom is the point of a release.
     """
     obstacles = investigation.obstacles
     edit = _put_back(obstacles, investigation)
     if edit is None or len(obstacles) > 1:
+        return edit
+    if isinstance(investigation.diagnosis, PodSecurityViolated):
         return edit
     is_of_volumes = all(part.volume for part in edit.parts)
     return edit if is_of_volumes and not isinstance(edit.change.workload, Rollable) else None

@@ -23,7 +23,7 @@ from kschedx.advice.wording.fixes import scope_for
 from kschedx.base.record import replace
 from kschedx.diagnosis.diagnoses.workloads.daemons import SelectsNoNode
 from kschedx.diagnosis.diagnoses.workloads.dead_nodes import HeldByDeadNode
-from kschedx.diagnosis.diagnoses.workloads.refusals import Refused
+from kschedx.diagnosis.diagnoses.workloads.refusals import PodSecurityViolated, Refused
 from kschedx.diagnosis.diagnoses.workloads.states import (
     PodsNotReady,
     Suspended,
@@ -135,8 +135,10 @@ class WorkloadSearch(FixSearch):
         else:
             return manual
 
-        if isinstance(workload, Workload):
-            candidates = [*self._put_back(workload), *candidates]
+        if isinstance(workload, Workload) and (put_back := self._put_back(workload)):
+            if isinstance(diagnosis, PodSecurityViolated):  # its own advice lacks the command
+                candidates = [fix for fix in candidates if fix.commands or not fix.manual_step]
+            candidates = [*put_back, *candidates]
         if not (may_roll_back and isinstance(workload, Rollable)):
             return candidates
         rollback = self._rollback(workload, manual)

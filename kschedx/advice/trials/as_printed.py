@@ -95,14 +95,20 @@ class CommandsRun(Record, dict=True):
         if watched in before.store.workloads and any(q.namespace == pod.namespace for q in quotas):
             # The commands may free the quota by deleting pods, which wakes no other controller.
             scenario = replace(scenario, later_actions=(Resync(watched),))
-        if watched and is_one_per_node(pod) and len(cluster.nodes) > chance.MAX_NODES_FOR_SAMPLING:
-            # This rollout would go through every node. The trial of the edits ends early too.
-            completion = CertainCompletion(watched)
-            run = replace(scenario, until=completion.check).simulate()
-            if completion.reached:
-                return cls([run], before, ends_early=True)
-        runs = cast("list[SimulatedScript]", simulate_without_analysis(scenario, _victims_may_vary))
-        return cls(runs, before)
+        is_large = len(cluster.nodes) > chance.MAX_NODES_FOR_SAMPLING
+        try:
+            if watched and is_one_per_node(pod) and is_large:
+                # This rollout would go through every node. The trial of the edits ends early too.
+                completion = CertainCompletion(watched)
+                run = replace(scenario, until=completion.check).simulate()
+                if completion.reached:
+                    return cls([run], before, ends_early=True)
+            runs = simulate_without_analysis(scenario, _victims_may_vary)
+        except KschedxError:
+            if cluster.snapshot.lacks_rest_of_cluster:  # `try` then takes no command for a node
+                return None
+            raise
+        return cls(cast("list[SimulatedScript]", runs), before)
 
     @property
     def is_refused(self) -> bool:

@@ -15,11 +15,12 @@ from kschedx.changes.verdicts.assumption import STAYS_DOWN, Assumption
 from kschedx.model.api.core import Service
 from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod
+from kschedx.model.api.webhooks import ValidatingAdmissionPolicy, ValidatingWebhookConfiguration
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.api.workloads.workload import PodOwner
 from kschedx.model.cluster.mutations.mutation import containers_of
 from kschedx.model.cluster.wording.references import ObjectName
-from kschedx.model.cluster.workloads.ownership import pods_of, templates_of
+from kschedx.model.cluster.workloads.ownership import pods_of, replicas_of, templates_of
 from kschedx.model.cluster.workloads.rollbacks import returns_to_running_revision
 from kschedx.model.snapshot.admission.start_settings import start_settings_of
 from kschedx.model.snapshot.kinds import APPLIED_WORKLOADS
@@ -70,7 +71,29 @@ def assumptions_of(
         from kschedx.changes.detection.links.lenient_ports import assumptions_on_ingresses
 
         assumptions += assumptions_on_ingresses(writes, before)
+    # For new pods, a doubt covers the webhooks and policies that were not read.
+    if not any(_gets_new_pods(old, new, before) for old, new in versions.values()):
+        assumptions += _assumptions_on_admission(writes, before)
     return tuple(assumptions)
+
+
+def _gets_new_pods(old: Object | None, new: Object, before: Snapshot) -> bool:
+    has_other_template = old is None or templates_of(old) != templates_of(new)
+    if not has_other_template:
+        return old is not None and replicas_of(new) > replicas_of(old)
+    return replicas_of(new) > 0 and not returns_to_running_revision(new, before)
+
+
+def _assumptions_on_admission(writes: Iterable[Write], before: Snapshot) -> list[Assumption]:
+    """Return one assumption if the user may not read what could refuse some of the writes."""
+    kinds = (ValidatingWebhookConfiguration, ValidatingAdmissionPolicy)
+    if not before.lacks_rest_of_cluster or all(before.was_read(kind) for kind in kinds):
+        return []
+    for write in writes:
+        if not (isinstance(write, Refused) or write.is_unchanged or write.dry_run.is_accepted):
+            reliance = "no webhook or admission policy refuses the change, as none was read"
+            return [Assumption(without_api_group(write.name), reliance=reliance)]
+    return []
 
 
 def _services_after(writes: Iterable[Write], before: Snapshot) -> Mapping[str, Service] | None:

@@ -23,6 +23,7 @@ from kschedx.rows.row import Label, Row
 _READ_KEYS_NOTE: Final = Row(
     Label.NOTE, "on a live cluster, --read-keys would show whether it exists"
 )
+_UNREADABLE_NOTE: Final = Row(Label.NOTE, "--read-keys could not read it, so ask somebody who may")
 
 
 def new_start_obstacles(
@@ -64,11 +65,12 @@ def describe_start_obstacle(name: ObjectName, obstacle: StartObstacle) -> RiskOr
     """Describe an obstacle of the workload `name`, with its fields and the facts for a fix."""
     subject = str(name) if name.kind == BARE_POD else f"a new pod of {name}"
     verb = "become Ready" if obstacle.blocks_only_readiness else "start"
+    note = _UNREADABLE_NOTE if obstacle.is_object_unreadable else _READ_KEYS_NOTE
     origin = RiskOrigin(
         name,
         f"{subject} {certainty_verb(is_certain=obstacle.is_certain)} not {verb}",
         obstacle.clause,
-        (_READ_KEYS_NOTE,) if obstacle.is_object_unread else (),
+        (note,) if obstacle.is_object_unread else (),
         suspect_fields=suspects.fields_for_obstacle(obstacle),
         about=_finding_subject(obstacle),
         grounds=grounds.of_start_obstacle(obstacle),

@@ -20,12 +20,11 @@ from kschedx.model.api.selectors import IN, NodeSelectorTerm
 from kschedx.model.cluster.scheduling.accounting import Amounts
 from kschedx.model.cluster.startup.start_obstacles import OS_LABEL
 from kschedx.model.cluster.wording.units import Unit
+from kschedx.model.cluster.workloads.keeping_apart import KEEP_APART
 from kschedx.model.cluster.workloads.template_differences import PlacementRule, placement_rules
 
 MODEST_REQUESTS: Final[Amounts] = {CPU: 1000, MEMORY: 2 << 30, "ephemeral-storage": 2 << 30}
 """Requests that fit an empty node of the smallest usual size, which has 2 cpus and 4Gi."""
-KEEP_APART: Final = (RuleKind.ANTI_AFFINITY, RuleKind.HOST_PORT, RuleKind.SPREAD)
-"""The rules with which the number of nodes or zones can limit the number of pods."""
 _CLASSES: Final = (RuleKind.PRIORITY_CLASS, RuleKind.RUNTIME_CLASS)
 _FIELD_OF_RULE: Final = {kind: field.name for field in POD_FIELDS for kind in field.rules}
 _OTHER_FIELDS: Final = tuple(
@@ -54,10 +53,12 @@ class NewNeed(NamedTuple):
     what: str
     """The words after "the new pods need", such as "a node with the label pool=aps"."""
     earlier: str
-    """The words after "the running pods", such as "ask for pool=apps"."""
+    """The words after "the running pods", such as "ask for pool=apps"; or empty."""
     fields: tuple[SuspectField, ...] = ()
     rule: PlacementRule | None = None
     """The rule, if the need is for a class or a claim."""
+    pending_pod: str = ""
+    """The name of a pod that has this need too, and for which the scheduler has found no node."""
 
 
 class _Requirement(NamedTuple):
@@ -109,6 +110,12 @@ def needs_beyond_other_pods(new: ComparedPod, others: Sequence[ComparedPod]) -> 
         *_rule_needs(new, others),
         *_field_needs(new, others),
     ]
+
+
+def may_use_node_of(new: ComparedPod, other: ComparedPod) -> bool:
+    """Return whether the labels and taints that suit the `other` pod suit the new one too."""
+    labels = _label_needs(new, [other], names_only_changes=False)
+    return not (any(labels) or any(_toleration_needs(new, [other])))
 
 
 def describe_rule(rule: PlacementRule) -> str:

@@ -12,17 +12,15 @@ from kschedx.base.record import replace
 from kschedx.base.words import join_all
 from kschedx.changes.deploy.manifests.simulated import SimulatedApply
 from kschedx.changes.deploy.target import SAME, Target
-from kschedx.changes.detection import suspects
+from kschedx.changes.detection.more_places import needs_of_more_pods
 from kschedx.changes.detection.new_needs import (
-    KEEP_APART,
     ComparedPod,
     NewNeed,
-    describe_rule,
     needs_beyond_other_pods,
     needs_beyond_own_pods,
 )
 from kschedx.changes.detection.result import ChangeResult
-from kschedx.changes.verdicts.origin import ABOUT_LATER_ROOM, RiskOrigin
+from kschedx.changes.verdicts.origin import ABOUT_LACKING_PLACE, ABOUT_LATER_ROOM, RiskOrigin
 from kschedx.changes.verdicts.risk import Doubt, DoubtCode
 from kschedx.changes.verdicts.room import placement_clause, room_clause
 from kschedx.model.api.meta import Object
@@ -33,7 +31,6 @@ from kschedx.model.api.policy import LimitRange
 from kschedx.model.api.scheduling import PriorityClass, RuntimeClass
 from kschedx.model.api.storage import PersistentVolume, PersistentVolumeClaim
 from kschedx.model.api.workloads.job import CronJob
-from kschedx.model.api.workloads.rollable import as_rollable
 from kschedx.model.api.workloads.workload import PodOwner, Workload
 from kschedx.model.cluster.mutations.new_pod import next_pod_of
 from kschedx.model.cluster.scheduling.accounting import Amounts
@@ -50,6 +47,8 @@ from kschedx.model.cluster.workloads.ownership import (
     template_of,
     templates_of,
 )
+from kschedx.model.cluster.workloads.revisions import is_of_revision
+from kschedx.model.cluster.workloads.rollbacks import restored_revision, revision_named
 from kschedx.model.cluster.workloads.template_differences import (
     PlacementRule,
     TemplateDifferences,
@@ -98,7 +97,8 @@ def _targets_with_new_pods(change: ChangeResult) -> list[Target]:
     """Return the workloads and bare pods that need a place, whether they are written or not."""
     world = change.world
     written = {target.owner: target for target in change.targets}
-    targets = {owner: target for owner, target in written.items() if _needs_new_pod(target)}
+    as_read = change.before.before_changes or change.before
+    targets = {owner: each for owner, each in written.items() if _needs_new_pod(each, as_read)}
     # A pod that replaces a stopped one needs room too: a waiting pod elsewhere can take its place.
     items: dict[Owner, Object] = {Owner.of(item): item for item in change.may_roll_out}
     for event in world.events[world.events_at_start :]:
@@ -121,13 +121,25 @@ def _targets_with_new_pods(change: ChangeResult) -> list[Target]:
     return list(targets.values())
 
 
-def _needs_new_pod(target: Target) -> bool:
+def _needs_new_pod(target: Target, cluster: Snapshot) -> bool:
     if target.refused_fields:
         return False
     if target.stored_cron_job is not None:  # its runs go on as before, unless their pods change
         return template_of(_as_run(target.stored_cron_job)).spec != target.template.spec
     has_pods = replicas_of(target.item) > 0 or _is_one_per_node(target)
-    return target.difference != SAME and has_pods
+    return target.difference != SAME and has_pods and not _has_its_pods(target, cluster)
+
+
+def _has_its_pods(target: Target, cluster: Snapshot) -> bool:
+    """Return whether a workload returns to a revision whose Ready pods are all that it wants."""
+    item = target.workload
+    if item is None or not item.uses_replica_sets:
+        return False
+    revision = revision_named(restored_revision(item), item, cluster)
+    if revision is None:
+        return False
+    ready = (pod for pod in pods_of(cluster, item) if pod.ready and not pod.terminating)
+    return sum(is_of_revision(pod, revision) for pod in ready) >= item.replicas
 
 
 def _is_one_per_node(target: Target) -> bool:
@@ -180,15 +192,20 @@ class _Comparison:
         if needs[_MAX_NEEDS:]:
             whats.append(f"{len(needs) - _MAX_NEEDS} more")
         why = _describe_unread(unread[needs[0]], self._cluster)
-        earlier = join_all(list(dict.fromkeys(need.earlier for need in needs[:_MAX_NEEDS])))
+        clauses = (need.earlier for need in needs[:_MAX_NEEDS])
+        earlier = join_all(list(dict.fromkeys(filter(None, clauses))))
         label = f"{subject} {earlier}" if subject else f"no pod runs in namespace {name.namespace}"
+        pending = next((need.pending_pod for need in needs if need.pending_pod), "")
+        if pending:
+            waits = f"pod {pending} is Pending already, and asks for no more"
+            label = f"{label}; {waits}" if earlier else waits
         needed = f"{join_all(whats)}, and {why}"
         origin = RiskOrigin(
             name,
             placement_clause([name], needed),
             label,
             suspect_fields=tuple(field for need in needs for field in need.fields),
-            about="placement",
+            about=ABOUT_LACKING_PLACE if pending else "placement",
             cause=(needed, label),  # `check` reports the workloads with the same cause together
         )
         return Doubt.of(origin, DoubtCode.PLACEMENT, details=tuple(need.what for need in needs))
@@ -198,22 +215,36 @@ class _Comparison:
         next_pods = self._next_pods(target.item)
         stored = target.stored_cron_job or target.before or target.replaced_object
         own_pods = self._pods_of(stored)
-        earlier = self._compared(own_pods)
+        earlier = self._compared(filter(_has_run, own_pods))
         subject = "the running pods"
         if stored is not None and not own_pods:  # it is scaled to 0, or waits for its next run
             earlier = self._next_pods(_as_run(stored))
             subject = "the earlier pods"
+        more = list(self._needs_of_more_pods(target, next_pods, own_pods))
         if earlier:
             needs = [need for pod in next_pods for need in needs_beyond_own_pods(pod, earlier)]
-            needs += _needs_of_more_pods(target, next_pods, own_pods)
-            return needs, subject
-        namespace = target.item.namespace
+            return _joined_needs(needs, more), subject
+        others = self._running_in(target.item.namespace)
+        needs = [need for pod in next_pods for need in needs_beyond_other_pods(pod, others)]
+        return _joined_needs(needs, more), "the running pods of its namespace" if others else ""
+
+    def _needs_of_more_pods(
+        self, target: Target, next_pods: Sequence[ComparedPod], own_pods: Sequence[Pod]
+    ) -> Iterator[NewNeed]:
+        if target.before is None or not _needs_new_pod(target, self._cluster):
+            return
+        running = self._compared(filter(_has_run, own_pods))
+        rejected = (pod for pod in own_pods if pod.was_found_unschedulable and not pod.terminating)
+        waiting = self._compared(rejected)
+        neighbours = self._running_in(target.item.namespace)
+        for pod in next_pods:
+            yield from needs_of_more_pods(target, pod, running, waiting, neighbours)
+
+    def _running_in(self, namespace: str) -> list[ComparedPod]:
         if namespace not in self._by_namespace:
             pods = pods_in_namespace(self._cluster, namespace)
-            self._by_namespace[namespace] = self._compared(pods)
-        others = self._by_namespace[namespace]
-        needs = [need for pod in next_pods for need in needs_beyond_other_pods(pod, others)]
-        return needs, "the running pods of its namespace" if others else ""
+            self._by_namespace[namespace] = self._compared(filter(_has_run, pods))
+        return self._by_namespace[namespace]
 
     def _pods_of(self, item: Object | None) -> Sequence[Pod]:
         """Return the pods that a stored workload has, whether or not they have a node."""
@@ -233,12 +264,9 @@ class _Comparison:
         return compared
 
     def _compared(self, pods: Iterable[Pod]) -> list[ComparedPod]:
-        """Return those of the pods that a node has taken."""
         compared = []
         added_by_revision: dict[object, tuple[PlacementRule, ...]] = {}
         for pod in pods:
-            if not pod.spec.node_name or pod.status.phase == "Failed":
-                continue
             revision = pod.metadata.owner_references, pod.spec.tolerations
             if revision not in added_by_revision:
                 added_by_revision[revision] = self._added_tolerations(pod)
@@ -287,7 +315,21 @@ class _Comparison:
         if rule is not None and not cluster.was_read(_KIND_BEHIND_RULE[rule.kind]):
             return _KIND_BEHIND_RULE[rule.kind]
         is_about_nodes = rule is None or rule.kind is not RuleKind.PRIORITY_CLASS
-        return Node if cluster.has_unread_nodes and is_about_nodes else None
+        if cluster.has_unread_nodes and is_about_nodes:
+            return Node
+        return Pod if need.pending_pod else None
+
+
+def _joined_needs(needs: Sequence[NewNeed], more: Sequence[NewNeed]) -> list[NewNeed]:
+    """Return both lists. A pod that is Pending for no known rule backs up the first of `needs`."""
+    if needs and more and not more[0].fields:
+        return [needs[0]._replace(pending_pod=more[0].pending_pod), *needs[1:]]
+    return [*needs, *more]
+
+
+def _has_run(pod: Pod) -> bool:
+    """Return whether a node has taken the pod."""
+    return bool(pod.spec.node_name) and pod.status.phase != "Failed"
 
 
 def _written_rules(rules: Iterable[PlacementRule], claims: Sequence[str]) -> list[PlacementRule]:
@@ -299,23 +341,3 @@ def _written_rules(rules: Iterable[PlacementRule], claims: Sequence[str]) -> lis
         if not (is_usual or is_own_claim):
             written.append(rule)
     return written
-
-
-def _needs_of_more_pods(
-    target: Target, next_pods: Sequence[ComparedPod], own_pods: Sequence[Pod]
-) -> Iterator[NewNeed]:
-    """Yield a need if more pods than before must keep apart, for good or during a rollout."""
-    rules = [rule for pod in next_pods for rule in pod.rules_of(*KEEP_APART)]
-    if not rules or target.before is None:
-        return
-    rule = describe_rule(rules[0])
-    placed = sum(bool(pod.spec.node_name) for pod in own_pods)
-    wanted = replicas_of(target.item)
-    old = as_rollable(target.before)
-    new = as_rollable(target.item)
-    if wanted > max(placed, 1) and not _is_one_per_node(target):
-        what = f"{wanted} places that meet their {rule}"
-        yield NewNeed(what, f"take {placed}", suspects.replica_fields(wanted))
-    elif old and new and new.needs_spare_capacity and not old.needs_spare_capacity:
-        what = f"a spare place that meets their {rule}"
-        yield NewNeed(what, "were replaced without one", suspects.STRATEGY)

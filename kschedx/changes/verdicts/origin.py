@@ -32,6 +32,8 @@ It starts if the change touches a field that the input does not show.
 """
 ABOUT_LATER_ROOM: Final = "later room"
 """The `about` of the doubt `room` for pods that only a later rollout or drain creates."""
+ABOUT_LACKING_PLACE: Final = "lacking place"
+"""The subject of the doubt `placement`, if a pod of the workload waits for such a place already."""
 ABOUT_MISSING_INPUT: Final = "input"
 """The value of `RiskOrigin.about` for new pods that depend on a fact which the input lacks."""
 ABOUT_UNREAD: Final = "unread "

@@ -5,6 +5,7 @@ from typing import Final
 
 from kschedx.base.record import replace
 from kschedx.base.words import join_few_names
+from kschedx.changes.verdicts.origin import ABOUT_LACKING_PLACE
 from kschedx.changes.verdicts.risk import Doubt, DoubtCode, origin_of
 from kschedx.model.cluster.wording.references import ObjectName
 
@@ -66,6 +67,8 @@ def describe_clear_namespaces(doubts: Sequence[Doubt]) -> str:
     """Return the start of a verdict whose doubts all lie outside its namespaces; else empty."""
     if not all(doubt.is_about_places for doubt in doubts):
         return ""
+    if any(origin_of(doubt).about == ABOUT_LACKING_PLACE for doubt in doubts):
+        return ""  # the workload's own pods may be in the way
     namespaces = sorted({name.namespace for doubt in doubts for name in doubt.objects})
     noun = "namespaces" if namespaces[1:] else "namespace"
     return f"nothing in {noun} {join_few_names(namespaces)} stands in the way, but "

@@ -14,7 +14,7 @@ from __future__ import annotations
 import enum
 from collections import Counter
 from collections.abc import Callable, Iterator, Mapping
-from typing import Final
+from typing import Final, NamedTuple
 
 from kschedx.base.published import Hidden, NodeNames, published
 from kschedx.base.record import Record, field, replace
@@ -509,8 +509,17 @@ def _try_without_terminating(
     return AfterTerminating(tuple(TerminatingPod.of(other.pod, now) for other in awaited), nodes)
 
 
-def _find_deadlock(pod: PodView, cluster: ClusterView, place: TrySchedule) -> Deadlock | None:
-    """Return the deadlock if the pod fits only without old pods that its rollout keeps for now."""
+class KeptPods(NamedTuple):
+    """The old pods that a rollout keeps until its new pod runs."""
+
+    workload: Rollable
+    pods: list[Pod]
+    why: str
+    """A clause that begins with "as"; empty if the reason is maxUnavailable."""
+
+
+def find_kept_pods(pod: PodView, cluster: ClusterView) -> KeptPods | None:
+    """Return the old pods that wait for this Pending pod; None if one of them may still stop."""
     snapshot = cluster.snapshot
     workload = rollable_owner(pod.pod, snapshot)
     replica_set = owner_of(pod.pod.metadata)
@@ -521,7 +530,8 @@ def _find_deadlock(pod: PodView, cluster: ClusterView, place: TrySchedule) -> De
     if not (workload.uses_replica_sets or workload.replica_limits or surges_on_node):
         return None
 
-    running = [other for other in pods_of(snapshot, workload) if cluster.runs(other)]
+    runs = _has_node if cluster.lacks_nodes else cluster.runs
+    running = list(filter(runs, pods_of(snapshot, workload)))
     if workload.uses_replica_sets:
         old_pods = [other for other in running if owner_of(other.metadata) != replica_set]
     else:
@@ -535,7 +545,19 @@ def _find_deadlock(pod: PodView, cluster: ClusterView, place: TrySchedule) -> De
         why_kept = "as its maxSurge is above 0"
     if not old_pods or why_kept is None:
         return None
+    return KeptPods(workload, old_pods, why_kept)
 
+
+def _has_node(pod: Pod) -> bool:
+    return bool(pod.spec.node_name) and not (pod.terminal or pod.terminating)
+
+
+def _find_deadlock(pod: PodView, cluster: ClusterView, place: TrySchedule) -> Deadlock | None:
+    """Return the deadlock if the pod fits only without old pods that its rollout keeps for now."""
+    kept = find_kept_pods(pod, cluster)
+    if kept is None:
+        return None
+    workload, old_pods, why_kept = kept
     nodes = place(pod, cluster.without_pods(other.key for other in old_pods))
     if not nodes:
         return None

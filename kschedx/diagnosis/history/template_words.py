@@ -203,10 +203,10 @@ def _describe_rule_changes(kind: RuleKind, old: PodTemplate, new: PodTemplate) -
     gained = list(dict.fromkeys(_rule_subject(rule) for rule in new_rules if rule not in old_rules))
     # The value of a kind is a template, such as "toleration for {}". Some have no placeholder.
     if lost and gained:
-        name = kind.value.format(join_few_names(lost))
         if "{}" in kind.value and lost != gained:
-            return f"changed its {name} to {join_few_names(gained)}"
-        return f"changed its {name}"
+            noun = kind.value.removesuffix(" {}").removesuffix(" for").removeprefix("volume for ")
+            return f"changed its {noun} from {join_few_names(lost)} to {join_few_names(gained)}"
+        return f"changed its {kind.value.format(join_few_names(lost))}"
     if gained:
         name = kind.value.format(join_few_names(gained))
         article = "an" if kind is RuleKind.ANTI_AFFINITY else "a"

@@ -30,6 +30,8 @@ BIND_TIMEOUT_REASON: Final = (
 """The form of `PRE_BIND_REASON` in which the scheduler gave up waiting for the volume."""
 PORT_CONFLICT_REASON: Final = "node(s) didn't have free ports for the requested pod ports"
 """The whole reason, and no regular expression, for nodes on which a host port is taken."""
+ANTI_AFFINITY_REASON: Final = r"anti-affinity|MatchInterPodAffinity"
+SPREAD_REASON: Final = r"topology spread constraints(?! \(missing)"
 CORDON_REASON: Final = r"were unschedulable|node\.kubernetes\.io/unschedulable"
 CONTROL_PLANE_REASON: Final = rf"taint \{{({'|'.join(CONTROL_PLANE)}):"
 _VOLUME_REASON: Final = r"volume node affinity|PersistentVolume's node affinity|volume zone"
@@ -86,6 +88,8 @@ class UsualAdvice(NamedTuple):
     """The action for a pod that may use only one node; empty if `action` suits such a pod too."""
     only_reads: bool = False
     """Whether the action only investigates, so that it does not get the pod a node by itself."""
+    adds_node: bool = False
+    """Whether `action` is to add a node, although the check needs no rights for nodes."""
 
 
 _DESCRIBE_NODES: Final = "describe nodes"
@@ -148,10 +152,12 @@ USUAL_ADVICE: Final = (
         "the labels that its affinity selects",
     ),
     UsualAdvice(
-        r"anti-affinity|MatchInterPodAffinity",
+        ANTI_AFFINITY_REASON,
         ANTI_AFFINITY_ADVICE,
         _GET_PODS,
         _REPLICA_NODES,
+        "Make the anti-affinity preferred, or move the other pod off the pod's own node",
+        adds_node=True,
     ),
     UsualAdvice(
         r"missing required label",
@@ -165,6 +171,7 @@ USUAL_ADVICE: Final = (
         "Add a node where the fewest replicas run, or raise maxSkew",
         _GET_PODS,
         _REPLICA_NODES,
+        adds_node=True,
     ),
     UsualAdvice(
         r"Insufficient (\S+/[\w.-]*\w)",

@@ -223,6 +223,8 @@ class Snapshot(Record):
     """
     config_binary_keys: Mapping[tuple[str, str, str], frozenset[str]] = field(default_factory=dict)
     """The keys that --read-keys has found in `binaryData`, which a variable cannot use."""
+    unreadable_configs: frozenset[tuple[str, str, str]] = frozenset()
+    """The objects that --read-keys has asked for in vain, as when Secrets are forbidden."""
     immutable_objects: frozenset[tuple[str, str, str]] = frozenset()
     """The objects in `config_data_keys` that have `immutable: true`, so they cannot gain a key."""
     config_makers: frozenset[ConfigMaker] = frozenset()

@@ -11,10 +11,14 @@ from collections.abc import Mapping, Sequence
 from typing import Final, Self
 
 from kschedx.base.record import replace
+from kschedx.model.api.node import Node
 from kschedx.model.api.pod import Affinity, Pod
 from kschedx.model.api.storage import PersistentVolume
 from kschedx.model.cluster.views.cluster_view import ClusterView
 from kschedx.model.cluster.views.pod_view import PodView
+from kschedx.model.cluster.workloads.keeping_apart import reported_rule_between
+from kschedx.model.cluster.workloads.ownership import pods_in_namespace
+from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.engine.causes.cause import Cause, SnapshotLacks
 from kschedx.replay.engine.causes.claims import ClaimNotBound
 from kschedx.replay.engine.causes.neighbours import PodAffinityNotMet
@@ -30,6 +34,8 @@ _KINDS_THAT_LIMIT_NODES: Final = (
     "VolumeAttachment",
 )
 """The unread kinds that only say on which nodes a pod can run, as does its bound volume."""
+_PLUGINS_THAT_KEEP_APART: Final = frozenset({"InterPodAffinity", "NodePorts", "PodTopologySpread"})
+"""The plugins that have a pod tried again as soon as the pod in its way is gone."""
 
 
 class AssumedRoomDecisions(Decisions):
@@ -38,6 +44,7 @@ class AssumedRoomDecisions(Decisions):
     def __init__(self, strict: Decisions) -> None:
         super().__init__(strict.scheduler)
         self._strict = strict
+        self._as_read: ClusterView | None = None
 
     def without_ties(self) -> Self:
         return type(self)(self._strict.without_ties())
@@ -51,12 +58,45 @@ class AssumedRoomDecisions(Decisions):
         if not decision.best_nodes:
             decision = self._without_unread_rules(decision, pod, cluster)
         if decision.best_nodes and pod.pod.was_found_unschedulable:
-            # The real scheduler knows more, and has found no node.
-            decision = Decision(unknown_reason=Unknown.PENDING_ALREADY.of())
+            decision = self._after_real_rejection(decision, pod, cluster)
         if not cluster.snapshot.has_assumed_nodes:
             return decision
         # A choice between assumed nodes is not worth another order of events.
         return replace(decision, best_nodes=decision.best_nodes[:1], node_count=None)
+
+    def _after_real_rejection(
+        self, decision: Decision, pod: PodView, cluster: ClusterView
+    ) -> Decision:
+        """Return the decision for a pod that fits here, although it is Pending in the real cluster.
+
+        The real scheduler knows more. So the pod gets a node only if its known obstacle is gone.
+        """
+        as_read = cluster.snapshot.before_changes or cluster.snapshot
+        if not as_read.has_assumed_nodes:
+            is_node_new = as_read.all(Node).keys().isdisjoint(decision.best_nodes)
+            if is_node_new or not self._fitted_as_read(pod, as_read, cluster):
+                return decision
+        placed = (
+            old for old in pods_in_namespace(as_read, pod.pod.namespace) if old.spec.node_name
+        )
+        in_the_way = [
+            old for old in placed if not old.terminal and reported_rule_between(pod.pod, old)
+        ]
+        if not in_the_way:
+            return Decision(unknown_reason=Unknown.PENDING_ALREADY.of())
+        if all(cluster.find_pod(old.key) for old in in_the_way):
+            reason = Unknown.KEPT_AWAY.of(in_the_way[0].name)
+            return Decision(unknown_reason=reason, rejecting_plugins=_PLUGINS_THAT_KEEP_APART)
+        return decision
+
+    def _fitted_as_read(self, pod: PodView, as_read: Snapshot, cluster: ClusterView) -> bool:
+        """Return whether nothing that was read kept the pod Pending before any change."""
+        if self._as_read is None or self._as_read.snapshot is not as_read:
+            self._as_read = ClusterView.of(as_read, cluster.accounting)
+        strict = self._strict.decide(pod, self._as_read)
+        return bool(
+            strict.best_nodes or self._without_unread_rules(strict, pod, self._as_read).best_nodes
+        )
 
     def _without_unread_rules(
         self, strict: Decision, pod: PodView, cluster: ClusterView

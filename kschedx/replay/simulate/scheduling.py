@@ -206,6 +206,8 @@ def _pending_pod(world: World, entry: QueuedPod) -> LivePod | None:
 
 def _apply_decision(world: World, decision: Decision, entry: QueuedPod, live: LivePod) -> None:
     if decision.best_nodes:
+        if live.pod.was_found_unschedulable and world.snapshot.lacks_rest_of_cluster:
+            world.not_checked.pop(live.key, None)  # what kept it Pending is gone by now
         node = _pick_node(world, live, decision.best_nodes)
         bind(world, live, node, tied=len(decision.best_nodes) > 1)
         return

@@ -47,7 +47,10 @@ from kschedx.model.cluster.views.pod_view import PodView
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.cluster.workloads.ownership import ONE_PER_NODE, Owner
 from kschedx.model.cluster.workloads.revisions import with_restart
-from kschedx.model.cluster.workloads.rollbacks import may_be_rolled_back
+from kschedx.model.cluster.workloads.rollbacks import (
+    may_be_rolled_back,
+    returns_to_running_revision,
+)
 from kschedx.model.snapshot.admission.admit import Admission
 from kschedx.model.snapshot.kinds import BY_TYPE, WORKLOADS
 from kschedx.model.snapshot.snapshot import Snapshot, key_of
@@ -139,7 +142,12 @@ def _check_next_rollout(
     else:  # a test of one extra pod gives the same answer faster
         obstacle = _why_no_extra_pod(start.world, change.control_plane.scheduler, target)
     if obstacle is None:
-        if change.before.lacks_rest_of_cluster and target.pods_in(start.world):
+        # A return to the running revision needs no more room later than that revision did.
+        is_doubted = change.before.lacks_rest_of_cluster and (
+            strategy_of(item) != strategy_of(target.before)
+            or not returns_to_running_revision(item, change.before)
+        )
+        if is_doubted and target.pods_in(start.world):
             from kschedx.changes.detection.unseen_places import later_room_doubt
 
             clause = f"the next rollout of {name} needs room for an extra pod"

@@ -21,7 +21,12 @@ from kschedx.changes.deploy.target import CHANGED, NEW, SAME, SCALED, Target
 from kschedx.changes.detection.links.relevance import may_touch_links
 from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.scenarios.missing_input import SAVE_ALL_PODS, how_to_save_rows, shown_kind
-from kschedx.changes.verdicts.origin import ABOUT_UNREAD, ABOUT_UNREAD_LINK, RiskOrigin
+from kschedx.changes.verdicts.origin import (
+    ABOUT_LATER_ROOM,
+    ABOUT_UNREAD,
+    ABOUT_UNREAD_LINK,
+    RiskOrigin,
+)
 from kschedx.changes.verdicts.risk import Doubt, DoubtCode
 from kschedx.model.api.core import Namespace, Service, ServiceAccount
 from kschedx.model.api.event import Event
@@ -84,6 +89,8 @@ class _Need(NamedTuple):
     if_unreadable: bool = True
     """Whether it is a doubt if the kind is unreadable. If not, the simulation reports that."""
     is_about_outcome: bool = False
+    is_outside: bool = False
+    """Whether the kind was read in the user's namespaces, and is unknown only in the others."""
 
 
 def detect(change: ChangeResult) -> Iterator[Doubt]:
@@ -95,7 +102,9 @@ def detect(change: ChangeResult) -> Iterator[Doubt]:
     ):
         return
     unmet = [need for needs_of in _NEEDS for need in needs_of(change) if _is_unmet(need, as_read)]
-    unmet += _unmet_needs_of_links(change, unmet)
+    of_links = _unmet_needs_of_links(change, unmet)
+    unmet += (need for need in of_links if not need.is_outside)
+    yield from _doubts_about_other_namespaces([need for need in of_links if need.is_outside])
     groups: dict[tuple[ObjectName, str, bool], list[_Need]] = {}
     for need in unmet:
         is_unreadable = need.kind.kind_name in as_read.unreadable_kinds
@@ -125,14 +134,33 @@ def _unmet_needs_of_links(change: ChangeResult, others: Sequence[_Need]) -> list
     if not may_touch_links(change):
         return []
     # Imported here, because most changes touch no link.
-    from kschedx.changes.detection.links.needs import kinds_that_may_hide_a_risk
+    from kschedx.changes.detection.links.needs import (
+        is_unread_only_outside,
+        kinds_that_may_hide_a_risk,
+    )
 
     doubted = {(need.subject, need.kind) for need in others}
     return [
-        _Need(need.subject, need.kind, _MAY_BREAK_LINK)
+        _Need(
+            need.subject,
+            need.kind,
+            _MAY_BREAK_LINK,
+            is_outside=is_unread_only_outside(need, change.before),
+        )
         for need in kinds_that_may_hide_a_risk(change)
         if (need.subject, need.kind) not in doubted
     ]
+
+
+def _doubts_about_other_namespaces(needs: Sequence[_Need]) -> Iterator[Doubt]:
+    """Yield `room` for each subject, since that code covers what the user can never read."""
+    for subject in dict.fromkeys(need.subject for need in needs):
+        kinds = _kind_names(need for need in needs if need.subject == subject)
+        name = replace(subject, kind=shown_kind(subject.kind))
+        headline = f"the change of {name} may break a link in another namespace"
+        why = f"no {join_names(list(map(shown_kind, kinds)), 'or')} objects were read there"
+        origin = RiskOrigin(subject, headline, why, about=ABOUT_LATER_ROOM, cause=(why, headline))
+        yield Doubt.of(origin, DoubtCode.ROOM, is_about_outcome=False)
 
 
 def _is_unmet(need: _Need, as_read: Snapshot) -> bool:

@@ -48,6 +48,14 @@ def kinds_that_may_hide_a_risk(result: ChangeResult) -> Iterator[NeededKind]:
             yield need
 
 
+def is_unread_only_outside(need: NeededKind, cluster: Snapshot) -> bool:
+    """Return whether a kind that is needed everywhere was read in all of the user's namespaces."""
+    is_of_links = need.kind.kind_name in LINK_END_BY_NAME
+    if need.namespace or not (is_of_links and cluster.covers(need.subject.namespace)):
+        return False
+    return all(_was_read(part, cluster) for part in _readable_parts(need, cluster))
+
+
 def kinds_to_list(result: ChangeResult) -> Iterator[NeededKind]:
     """Yield the kinds of `kinds.LINK_ENDS` that a live cluster should still be asked for."""
     cluster = result.before

@@ -8,17 +8,21 @@ rows for something that the input shows directly.
 
 import re
 from collections.abc import Iterator
-from typing import Final
+from typing import Final, NamedTuple
 
 from kschedx.base.words import format_count, inflect, join_few_names
 from kschedx.diagnosis.diagnoses.scheduler.shown_states import ShownState, StateKind
 from kschedx.diagnosis.evidence import Evidence
+from kschedx.diagnosis.forecasts.if_pods_leave import find_kept_pods
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.workloads.deployment import Deployment
+from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.cluster.scheduling.placement import HOSTNAME
 from kschedx.model.cluster.status.events import events_of
 from kschedx.model.cluster.status.needs import NeedKind
+from kschedx.model.cluster.workloads.keeping_apart import reported_rule_between
 from kschedx.model.cluster.workloads.ownership import pods_in_namespace
+from kschedx.model.cluster.workloads.template_differences import PlacementRule
 from kschedx.model.ecosystem.actors import known_actor
 from kschedx.model.ecosystem.event_phrases import NOMINATED
 from kschedx.model.ecosystem.scheduler_advice import (
@@ -44,11 +48,31 @@ def deployment_in_name(pod: Pod) -> str:
     return match["deployment"] if match else ""
 
 
+class SelfBlock(NamedTuple):
+    """A rollout that keeps the old pods which keep its new pod away."""
+
+    workload: Rollable
+    old_pods: list[Pod]
+    rule: PlacementRule
+
+
+def find_self_block(evidence: Evidence) -> SelfBlock | None:
+    """Return how a rollout blocks itself, by the pods' own rules and the scheduler's message."""
+    kept = find_kept_pods(evidence.attempt.pod, evidence.cluster)
+    if kept is None:
+        return None
+    rules = [reported_rule_between(evidence.pod, old) for old in kept.pods]
+    old_pods = [old for old, rule in zip(kept.pods, rules, strict=True) if rule]
+    rule = next(filter(None, rules), None)
+    return SelfBlock(kept.workload, old_pods, rule) if rule else None
+
+
 def old_pods_with_port(evidence: Evidence) -> list[Pod]:
     """Return the pods of older revisions that may hold the host port which a rollout's pod needs.
 
     The result is empty unless the scheduler reports a conflict of ports. It is empty too if the
-    input shows that the rollout stops an old pod by itself.
+    input shows that the rollout stops an old pod by itself. Unlike `find_self_block`, this needs
+    only the pods' names, as in pasted text.
     """
     pod = evidence.pod
     snapshot = evidence.snapshot

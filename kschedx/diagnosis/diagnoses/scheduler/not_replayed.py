@@ -13,7 +13,7 @@ import re
 from collections.abc import Iterable, Iterator
 from typing import Final, Self
 
-from kschedx.base.words import join_few_names, join_names, noun_and_names
+from kschedx.base.words import inflect, join_few_names, join_names, noun_and_names
 from kschedx.diagnosis.diagnoses.diagnosis import Diagnosis
 from kschedx.diagnosis.diagnoses.scheduler.autoscaler_message import (
     find_autoscaler_message,
@@ -22,6 +22,7 @@ from kschedx.diagnosis.diagnoses.scheduler.decision import (
     recorded_origin,
 )
 from kschedx.diagnosis.diagnoses.scheduler.hidden_causes import (
+    find_self_block,
     no_network_plugin,
     nominated_in_vain,
     old_pods_with_port,
@@ -144,7 +145,11 @@ class NotReplayed(Diagnosis):
         if claims and self.has_reason(CLAIM_REASON):
             yield Row(Label.NEEDS, noun_and_names("claim", claims))
 
-        if old_pods := old_pods_with_port(evidence):
+        if block := find_self_block(evidence):
+            old = inflect(len(block.old_pods), "old pod keeps", "old pods keep")
+            text = f"its own {old} it away by the {block.rule.description}"
+            yield Row(Label.FOUND, f"{text}, and the rollout stops no old pod before it runs")
+        elif old_pods := old_pods_with_port(evidence):
             name = evidence.relative_name(old_pods[0].key)
             yield Row(Label.FOUND, f"pod {name} is of an older revision, and may hold the port")
 

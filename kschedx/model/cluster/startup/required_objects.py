@@ -101,13 +101,15 @@ class RequiredObjects(Record, dict=True):
             missing, lack = problem
             is_certain = lack.is_certain and not wanted.may_be_needless
             lacks_only_key = missing.key and lack is _Lack.ABSENT
-            written = self.cluster.written_config(missing.kind, self.source.namespace, missing.name)
+            address = missing.kind, self.source.namespace, missing.name
+            written = self.cluster.written_config(*address)
             yield StartObstacle(
                 lack.value.format(missing),
                 NeedKind.OBJECT,
                 is_certain,
                 missing_object=missing,
                 is_object_unread=lack is _Lack.NOT_KNOWN,
+                is_object_unreadable=address in self.cluster.unreadable_configs,
                 key_mismatch=self._compare_keys(missing.without_key) if lacks_only_key else None,
                 is_key_left_out=bool(
                     missing.key and written and lack in (_Lack.ABSENT, _Lack.DELETED)

@@ -74,6 +74,8 @@ class StartObstacle(Record):
     """The value that the author probably intended instead of `value`; empty if none is likely."""
     missing_object: RequiredObject | None = None
     """The ConfigMap, Secret or key that the pod lacks; None for other obstacles."""
+    is_object_unreadable: bool = False
+    """Whether --read-keys has asked for the missing object in vain."""
     is_object_unread: bool = False
     """Whether the obstacle is uncertain only because `missing_object` was not read."""
     key_mismatch: KeyMismatch | None = None

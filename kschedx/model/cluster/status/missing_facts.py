@@ -74,7 +74,7 @@ def require_whole_cluster(snapshot: Snapshot) -> None:
         # A snapshot from files has no context namespace.
         "essential-unread" if snapshot.context_namespace is None else "forbidden",
         f"the question is about nodes, and listing {unread} is forbidden",
-        hint=RIGHTS_HINT,
+        hint=f"ask an administrator of the cluster to grant that right; {RIGHTS_HINT}",
     )
 
 

@@ -32,6 +32,7 @@ class Unknown(_ClauseTemplate):
     REPLICA_SETS_NOT_READ = "its ReplicaSets were not read"
     NOT_MODELLED = "{} is not modelled"
     PENDING_ALREADY = "it is Pending already, and its namespace does not show why"
+    KEPT_AWAY = "it is Pending already, and its rules keep it apart from pod {}"
     CLAIM_FOR_ONE_NODE = (
         "claim {} is ReadWriteOnce, so a second pod may start only on the node of the first"
     )

@@ -15,7 +15,9 @@ from kschedx.advice.kubectl import checks
 from kschedx.advice.remedies.diagnosis_steps.common_steps import events_step
 from kschedx.advice.remedies.diagnosis_steps.scheduler.usual_steps import (
     save_objects_step,
+    steps_for_self_block,
     usual_steps,
+    with_who_adds_nodes,
 )
 from kschedx.advice.remedies.diagnosis_steps.storage.provisioners import check_provisioner_step
 from kschedx.advice.remedies.diagnosis_steps.storage.unbound import (
@@ -82,6 +84,7 @@ def _untested_steps(diagnosis: NotReplayed, evidence: Evidence) -> list[ManualSt
 
 def nodes_not_read_steps(diagnosis: NodesNotRead, evidence: Evidence) -> Iterator[ManualStep]:
     """Yield the untested advice, and how to add the nodes to the input if the user may do so."""
+    yield from steps_for_self_block(evidence)
     yield from _untested_steps(diagnosis, evidence)
     if not diagnosis.forbidden:
         resources = needed_resources(evidence.pod, evidence.snapshot)
@@ -146,7 +149,8 @@ def steps_for_shown_state(state: ShownState, evidence: Evidence) -> Iterator[Man
             ).with_check(checks.node_pods(node, "the workloads that it is kept for"))
         case StateKind.REPLICA_ON_EVERY_NODE:
             step = replace(
-                reading_step(ANTI_AFFINITY_ADVICE), expected_result="the pod may then get a node"
+                with_who_adds_nodes(reading_step(ANTI_AFFINITY_ADVICE), evidence.snapshot),
+                expected_result="the pod may then get a node",
             )
             yield step.with_check(checks.get("nodes", look_for="a node that has joined since"))
         case StateKind.NODES_IN_VAIN | StateKind.NODE_ANNOUNCED | StateKind.NO_NODE_ADDED:

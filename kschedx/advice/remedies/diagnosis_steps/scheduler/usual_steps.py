@@ -8,14 +8,19 @@ a tested answer.
 
 import re
 from collections.abc import Iterator
+from itertools import islice
 from typing import Final
 
 from kschedx.advice.edits.manual import ManualStep, reading_step, saving_step
 from kschedx.advice.kubectl import checks
 from kschedx.advice.remedies.diagnosis_steps.own_spec import toleration_diff, with_lower_requests
+from kschedx.advice.remedy_kinds import RemedyKind
+from kschedx.advice.wording.fixes import scope_for
 from kschedx.base.record import replace
+from kschedx.base.words import capitalized
 from kschedx.diagnosis.diagnoses.scheduler.hidden_causes import (
     deployment_in_name,
+    find_self_block,
     old_pods_with_port,
 )
 from kschedx.diagnosis.diagnoses.scheduler.recorded_reasons import (
@@ -49,6 +54,7 @@ from kschedx.replay.engine.causes.placement import NodeCordoned, UntoleratedTain
 from kschedx.rows.row import Label, Row
 
 _MAX_STEPS: Final = 2
+_GAP_ON_EACH_NODE: Final = Row(Label.HARM, "each node lacks a Ready pod while that is replaced")
 
 
 def usual_steps(evidence: Evidence) -> Iterator[ManualStep]:
@@ -79,12 +85,40 @@ def usual_steps(evidence: Evidence) -> Iterator[ManualStep]:
             continue  # a likelier reason has already given a step
         if re.search(CORDON_REASON, reason.text) and _fits_no_cordoned_node(evidence):
             continue
-        if reason.text == PORT_CONFLICT_REASON and old_pods_with_port(evidence):
+        may_need_old_port = reason.text == PORT_CONFLICT_REASON and old_pods_with_port(evidence)
+        if may_need_old_port and not find_self_block(evidence):
             rollout_step = _stop_old_pod_step(evidence)
             step_by_action[rollout_step.action] = rollout_step
         if step := _step_for_reason(reason.text, recorded, evidence):
             step_by_action.setdefault(step.action, step)
     yield from list(step_by_action.values())[:_MAX_STEPS]
+
+
+def steps_for_self_block(evidence: Evidence) -> Iterator[ManualStep]:
+    """Yield the strategy that stops an old pod first, if the rollout's old pods are in the way."""
+    block = find_self_block(evidence)
+    if block is None:
+        return
+    from kschedx.advice.remedies.stop_old_pod_first import leaner_strategies  # rarely needed
+
+    for edit in islice(leaner_strategies(block.workload), 1):
+        yield ManualStep(
+            capitalized(edit.describe(scope_for(evidence.pod, evidence.cluster))),
+            (_GAP_ON_EACH_NODE,) if block.workload.one_per_node else (),
+            expected_result="the pod may then get the old pod's place",
+            remedy=RemedyKind.STRATEGY,
+            repairs_cause=True,
+            edits=(edit,),
+            changes_template=True,
+        )
+
+
+def with_who_adds_nodes(step: ManualStep, snapshot: Snapshot) -> ManualStep:
+    """Return a step that names new nodes as one way, with whom the user must ask for them."""
+    if not (snapshot.lacks_rest_of_cluster or Node.kind_name in snapshot.unreadable_kinds):
+        return step
+    ask = Row(Label.ASK, "an administrator of the cluster, to add a node")
+    return replace(step, notes=(*step.notes, ask))
 
 
 def _stop_old_pod_step(evidence: Evidence) -> ManualStep:
@@ -159,6 +193,8 @@ def _step_for_reason(
         pinned_action = match.expand(usual.if_pinned)
         note = f"if this is a DaemonSet's pod, only its own node counts. {pinned_action}"
         step = replace(step, notes=(Row(Label.NOTE, note),))
+    if usual.adds_node and not (recorded.is_pinned and usual.if_pinned):
+        step = with_who_adds_nodes(step, evidence.snapshot)
     if not command:
         step = step.with_check(checks.warnings("", "those of the nodes and of an autoscaler"))
     if taint_key := match.groupdict().get("taint"):
