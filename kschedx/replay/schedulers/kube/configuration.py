@@ -116,10 +116,11 @@ _EXTENSION_POINTS: Final = (
     "postBind multiPoint placementGenerate placementScore podGroupPostFilter"
 )
 _PLUGIN_CONFIG: Final = _plain_fields("name args")
-_EXTENDER: Final = _plain_fields(
-    "urlPrefix filterVerb preemptVerb prioritizeVerb weight bindVerb enableHTTPS httpTimeout "
-    "nodeCacheCapable ignorable"
-) | {
+_EXTENDER: Final[FieldSchema] = {
+    **_plain_fields(
+        "urlPrefix filterVerb preemptVerb prioritizeVerb weight bindVerb enableHTTPS httpTimeout "
+        "nodeCacheCapable ignorable"
+    ),
     "tlsConfig": _plain_fields(
         "insecure serverName certFile keyFile caFile certData keyData caData",
     ),
