@@ -69,6 +69,11 @@ def closest_names(name: str, names: Iterable[str], count: int = 3) -> list[str]:
     return sorted(get_close_matches(name, list(names), n=count), key=partial(_nearness, name))
 
 
+def is_nearly_equal(name: str, other: str) -> bool:
+    """Return whether two names are more alike than `closest_names` asks, as node-1 and node-9."""
+    return bool(get_close_matches(name, [other], cutoff=0.8))
+
+
 def typos_and_variants(name: str, names: Iterable[str]) -> list[str]:
     """Return the names that are worth trying in place of `name`: typos, and then variants."""
     related = {other for other in names if _nearness(name, other)[0] < _Nearness.OTHER}

@@ -232,3 +232,20 @@ def test_node_is_checked_against_the_pending_pod_of_a_workload() -> None:
 
     assert report.node is not None
     assert report.explanations[0].pod.key == "default/db-0"
+
+
+@pytest.mark.parametrize(
+    ("target", "namespace", "is_suggested"),
+    [
+        ("works", None, False),
+        ("prod/works", None, False),
+        ("wroker-1", "prod", False),
+        ("wroker-1", None, True),
+        ("worker-9", None, True),
+    ],
+)
+def test_node_is_suggested_only_for_a_name_of_a_node(target, namespace, is_suggested) -> None:
+    with pytest.raises(KschedxError) as raised:
+        why(HELD, WhyQuestion(target, namespace), setup())
+
+    assert ("node/worker-1" in raised.value.hint) is is_suggested

@@ -10,7 +10,7 @@ from collections.abc import Collection, Iterable, Sequence
 from typing import Final
 
 from kschedx.base.errors import KschedxError, UsageError
-from kschedx.base.similar import closest_names, did_you_mean
+from kschedx.base.similar import closest_names, did_you_mean, is_nearly_equal
 from kschedx.base.words import MAX_NAMES_LISTED, format_count, join_names
 from kschedx.model.api.core import Namespace
 from kschedx.model.api.horizontal_autoscaler import HorizontalPodAutoscaler
@@ -337,7 +337,8 @@ def _find_similar_targets(
     # An object with exactly this name, in another namespace or of another kind, is the best guess.
     similar: list[Object] = [item for item in (*pods, *other_objects) if item.name == name]
     if not similar:
-        similar = _find_similar_objects(name, [*preferred_pods, *other_objects], namespace)
+        candidates = (item for item in other_objects if _may_be_meant(item, name, namespace))
+        similar = _find_similar_objects(name, [*preferred_pods, *candidates], namespace)
         similar += (pod for pod in preferred_pods if pod.name.startswith(name))
 
     targets = []
@@ -347,6 +348,17 @@ def _find_similar_targets(
         else:
             targets.append(full_name(item))
     return list(dict.fromkeys(targets))[:MAX_NAMES_LISTED]
+
+
+def _may_be_meant(item: Object, name: str, namespace: str | None) -> bool:
+    """Return whether `item` may be suggested for a pod's `name`, if their names are alike.
+
+    An object without a namespace, such as a node, needs more than a few letters in common. Whoever
+    names a namespace does not mean one.
+    """
+    if BY_TYPE[type(item)].namespaced:
+        return True
+    return namespace is None and is_nearly_equal(name, item.name)
 
 
 def _find_similar_objects(
