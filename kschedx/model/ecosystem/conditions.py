@@ -15,7 +15,10 @@ _BAD: Final = """
     Blocked Degraded DiskPressure Error Failed Failure Invalid MemoryPressure NetworkUnavailable
     NotReady PIDPressure ReconcileError Rejected ReplicaFailure Stalled Unhealthy
 """
+_USUAL: Final = """
+    Active Created Deployed Progressing Reconciling Running Started Submitted
+"""
 GOOD_IF_TRUE: Final = frozenset(_GOOD.split())
 BAD_IF_TRUE: Final = frozenset(_BAD.split())
-BUSY_IF_TRUE: Final = frozenset({"Progressing", "Reconciling"})
-"""The types that only say that a controller is not done, as is usual while a pod is Pending."""
+USUAL_IF_TRUE: Final = frozenset(_USUAL.split())
+"""The types that only say that work has begun or goes on, as is usual while a pod is Pending."""

@@ -36,9 +36,19 @@ def test_events_that_differ_only_in_the_id_of_a_request_are_one():
     assert "the call failed" in text
 
 
-@pytest.mark.parametrize(("condition", "count"), [("Progressing", 0), ("Wedged", 1)])
-def test_condition_that_only_says_that_work_goes_on_is_left_out(condition, count):
-    status = {"conditions": [{"type": condition, "status": "True"}]}
+@pytest.mark.parametrize(
+    ("condition", "value", "count"),
+    [
+        ("Progressing", "True", 0),
+        ("Created", "True", 0),
+        ("Running", "True", 0),
+        ("Running", "False", 1),
+        ("Suspended", "True", 1),
+        ("Wedged", "True", 1),
+    ],
+)
+def test_condition_that_only_says_that_work_goes_on_is_left_out(condition, value, count):
+    status = {"conditions": [{"type": condition, "status": value}]}
     owner = made("Widget", "w", status=status) | {"apiVersion": "acme.io/v1"}
     web = pod("web", PENDING, owned_by(owner), nodeSelector={"pool": "none"})
 

@@ -46,7 +46,7 @@ from kschedx.model.cluster.workloads.ownership import (
     top_controller_of,
 )
 from kschedx.model.cluster.workloads.revisions import revisions_of
-from kschedx.model.ecosystem.conditions import BAD_IF_TRUE, BUSY_IF_TRUE, GOOD_IF_TRUE
+from kschedx.model.ecosystem.conditions import BAD_IF_TRUE, GOOD_IF_TRUE, USUAL_IF_TRUE
 from kschedx.model.ecosystem.event_phrases import (
     EVENT_WORDS,
     KARPENTER_COMPONENTS,
@@ -314,9 +314,9 @@ class Surroundings(Record, dict=True):
         if isinstance(item, OtherObject):  # a custom resource that kschedx has no class for
             for condition in conditions_of(item):
                 if condition.type not in GOOD_IF_TRUE | BAD_IF_TRUE:  # its meaning is unknown
-                    is_busy = condition.type in BUSY_IF_TRUE and condition.status == "True"
+                    is_usual = condition.type in USUAL_IF_TRUE and condition.status == "True"
                     statement = condition_fault(item, condition).statement(name)
-                    yield _Ranked(_EARLIER if is_busy else _MIN_SHOWN, statement)
+                    yield _Ranked(_EARLIER if is_usual else _MIN_SHOWN, statement)
 
     def _event_reports(self, item: Object, name: str, nearness: int) -> Iterator[_Ranked]:
         """Yield an object's notable events. Warnings that are over or repeated get `_EARLIER`."""
