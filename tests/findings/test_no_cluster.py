@@ -262,6 +262,21 @@ def test_more_nodes_are_a_fix_only_if_they_help(rules, capsys, key, helps):
     assert ("set --nodes" in capsys.readouterr().out) == helps
 
 
+@pytest.mark.parametrize(
+    ("kind", "spec"),
+    [
+        ("ResourceQuota", {"hard": {"requests.cpu": "100"}}),
+        ("LimitRange", {"limits": [{"type": "Container", "max": {"cpu": "1"}}]}),
+    ],
+)
+def test_more_nodes_are_no_fix_for_refused_pods(rules, capsys, kind, spec):
+    limit = document("v1", kind, {"name": "team", "namespace": "prod"}, spec=spec)
+
+    assert set(rules(limit + web(3))) == {"not-created"}
+    run(["check", "new.yaml", "--no-cluster", "--details"])
+    assert "et --nodes" not in capsys.readouterr().out
+
+
 def test_a_change_of_the_assumed_cluster_loses_by_a_named_rule(rules, capsys):
     assert rules(web(5, affinity=APART)) == ["unschedulable"]
 

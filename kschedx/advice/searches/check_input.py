@@ -9,6 +9,7 @@ from collections.abc import Iterator, Sequence
 from functools import cached_property
 from typing import Final
 
+from kschedx.advice.edits.edit import NODE_OWNER
 from kschedx.advice.edits.manual import ManualStep, reading_step
 from kschedx.advice.fix import Fix
 from kschedx.advice.pipeline import KnownFixes, advise
@@ -47,11 +48,14 @@ class AssumedClusterSearch(SearchWithCorrections):
     def propose(self, review: Review) -> Iterator[Fix]:
         candidates = list(super().propose(review))
         yield from candidates
-        # A fix that needs someone else's consent, such as adding nodes, points to the cluster.
-        if self.lacks_node or any(
-            fix.needs_consent and not fix.reason_to_avoid for fix in candidates
-        ):
+        if self.lacks_node or any(map(_shows_lack_of_nodes, candidates)):
             yield Fix.of_manual_step(_SET_NODES)
+
+
+def _shows_lack_of_nodes(fix: Fix) -> bool:
+    """Return whether a fix helps by adding or changing nodes, or by evicting pods from them."""
+    changes_nodes = any(edit.approver == NODE_OWNER for edit in fix.edits)
+    return not fix.reason_to_avoid and (changes_nodes or bool(fix.trial.evicted_pods))
 
 
 def fixes_for_unrendered(commands: Sequence[CommandLine], known: Sequence[Fix]) -> tuple[Fix, ...]:
