@@ -22,7 +22,7 @@ from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.words import join_all, noun_and_names
 from kschedx.model.api.meta import ObjectMeta
-from kschedx.model.api.pod import Container, Pod
+from kschedx.model.api.pod import Container, Pod, PodSpec
 from kschedx.model.api.policy import LimitRange, LimitRangeItem, LimitRangeSpec, ResourceQuota
 from kschedx.model.api.quantity import CPU, MEMORY, Quantity, to_nano
 from kschedx.model.api.release import Release
@@ -44,6 +44,7 @@ from kschedx.model.cluster.workloads.ownership import Owner, pods_in_namespace, 
 from kschedx.model.cluster.workloads.pod_counts import recorded_failures
 from kschedx.model.ecosystem.injectors import LIMITS, REQUESTS
 from kschedx.model.snapshot.admission.admit import Admission
+from kschedx.model.snapshot.kinds import WORKLOADS
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.rows.row import Label, Row
 
@@ -310,21 +311,30 @@ def limit_range_for_namespace(
     }
     pods = [pod for pod in pods_in_namespace(snapshot, item.namespace) if not pod.terminal]
     lacking_workloads = {
-        example_workload_of(pod, snapshot) for pod in pods if _any_container_lacks(pod, hard)
+        example_workload_of(pod, snapshot) for pod in pods if _any_container_lacks(pod.spec, hard)
     }
-    if not lacking_workloads - {None, Owner.of(item)}:
+    refused = list(_refused_neighbours(item, pods, hard, snapshot))
+    if not refused and not lacking_workloads - {None, Owner.of(item)}:
         return None  # no other workload lacks them; None stands for pods without a workload
 
-    specs = item.template.spec, *(pod.spec for pod in pods)
-    containers = [container for spec in specs for container in containers_of(spec)]
+    pod_counts = [(item.template.spec, 1), *((pod.spec, 1) for pod in pods)]
+    pod_counts += [(other.template.spec, other.desired_pods) for other in refused]
+    counted = [
+        (container, count) for spec, count in pod_counts for container in containers_of(spec)
+    ]
+    containers = [container for container, _ in counted]
     missing_fields = {
         field for container in containers for field in _missing_fields(container, hard)
     }
     amounts = []
     for side, resource in sorted(missing_fields):
         # Divide the free part of the quota among the containers that would get the default.
-        stated = [getattr(container.resources, side).get(resource, 0) for container in containers]
-        share = (to_nano(hard[side, resource]) - sum(map(to_nano, stated))) // stated.count(0)
+        stated = [
+            (to_nano(getattr(container.resources, side).get(resource, 0)), count)
+            for container, count in counted
+        ]
+        free = to_nano(hard[side, resource]) - sum(amount * count for amount, count in stated)
+        share = free // sum(count for amount, count in stated if not amount)
         lacking = [
             container for container in containers if _missing_fields(container, [(side, resource)])
         ]
@@ -342,8 +352,25 @@ def limit_range_for_namespace(
     return CreateLimitRange(item.namespace, tuple(amounts))
 
 
-def _any_container_lacks(pod: Pod, required: Collection[_Field]) -> bool:
-    return any(_missing_fields(container, required) for container in containers_of(pod.spec))
+def _refused_neighbours(
+    item: Workload, pods: Collection[Pod], required: Collection[_Field], snapshot: Snapshot
+) -> Iterator[Workload]:
+    """Yield the other workloads of the namespace that want pods, and lack a `required` field.
+
+    Those that own one of the namespace's `pods` are left out, because their pods stand for them.
+    """
+    known = {Owner.of(item), *(example_workload_of(pod, snapshot) for pod in pods)}
+    for kind in WORKLOADS:
+        for other in snapshot.in_namespace(kind, item.namespace).values():
+            if Owner.of(other) in known:
+                continue
+            wants_own_pods = other.desired_pods and not other.metadata.controller
+            if wants_own_pods and _any_container_lacks(other.template.spec, required):
+                yield other
+
+
+def _any_container_lacks(spec: PodSpec, required: Collection[_Field]) -> bool:
+    return any(_missing_fields(container, required) for container in containers_of(spec))
 
 
 def set_required_amounts_edit(

@@ -116,3 +116,16 @@ def test_limit_range_is_for_a_namespace_in_which_others_lack_the_amounts_too(com
 
     assert ("create-limit-range" in card.offered) is bool(neighbours)
     assert "set-resources" in card.offered
+
+
+@in_why_and_try
+@pytest.mark.parametrize(("replicas", "is_offered"), [(1, True), (0, False), (500, False)])
+def test_limit_range_is_for_neighbours_that_are_refused_too(command, replicas, is_offered):
+    """The defaults of 500 pods would exceed the quota."""
+    api = deployment("api", "100m", "")[:2]
+    refused_api = [item | {"spec": item["spec"] | {"replicas": replicas}} for item in api]
+    others = [node("n1", "8"), quota({"limits.cpu": "20"}), *refused_api]
+
+    card = of_new_workload(command, others, deployment("web", "1", ""), is_refused=True)
+
+    assert ("create-limit-range" in card.offered) is is_offered
