@@ -36,13 +36,13 @@ spec:
 EVERY_TOOL: Final[dict[str, dict[str, Any]]] = {
     "pending": {},
     "why": {"target": "prod/api-7"},
-    "preempt": {"pod": "prod/api-7"},
-    "simulate_upgrade": {"workload": "sts/api"},
+    "preempt": {"target": "prod/api-7"},
+    "simulate_upgrade": {"target": "sts/api"},
     "drain": {"nodes": ["worker-1"]},
     "check": {"manifests": MANIFEST},
     "try": {"commands": "kubectl cordon worker-2 && kubectl delete node worker-1"},
     "failure": {"nodes": ["worker-1"]},
-    "max": {"workload": "sts/api", "of": "cpu"},
+    "max": {"target": "sts/api", "of": "cpu"},
 }
 
 
@@ -406,9 +406,9 @@ def test_what_if_reads_no_file_and_explains_bad_text(tmp_path: Path) -> None:
 
 def test_rollout_takes_limits_a_priority_class_and_a_partition() -> None:
     calls: list[Call] = [
-        ("simulate_upgrade", {"workload": "deploy/web", "limits": "cpu=100m"}),
-        ("simulate_upgrade", {"workload": "deploy/web", "priority_class": "absent"}),
-        ("simulate_upgrade", {"workload": "sts/db", "partition": 3}),
+        ("simulate_upgrade", {"target": "deploy/web", "limits": "cpu=100m"}),
+        ("simulate_upgrade", {"target": "deploy/web", "priority_class": "absent"}),
+        ("simulate_upgrade", {"target": "sts/db", "partition": 3}),
     ]
 
     limited, with_class, held = answers("example:upgrade", calls)
@@ -419,7 +419,7 @@ def test_rollout_takes_limits_a_priority_class_and_a_partition() -> None:
 
 
 def test_rollout_takes_an_image() -> None:
-    given = {"workload": "sts/db", "image": "example.org/db:2", "proof": "/change"}
+    given = {"target": "sts/db", "image": "example.org/db:2", "proof": "/change"}
     calls: list[Call] = [("simulate_upgrade", given), ("simulate_upgrade", {"image": "a:1"})]
 
     changed, alone = answers("example:upgrade", calls)
@@ -479,3 +479,15 @@ def test_failure_without_arguments_lists_the_fragile_workloads(tmp_path: Path) -
     assert (first["code"], second["code"]) == ("stays-down", "goes-down")
     assert re.fullmatch(r"StatefulSet default/db .* loss of n1\. Why: .*\. Fix: .*", first["text"])
     assert {"/cases/0", "/cases/1"} <= {each["proof"] for each in others}
+
+
+def test_drain_takes_a_selector_in_place_of_nodes() -> None:
+    selector = {"selector": "kubernetes.io/hostname=node-1"}
+    nodes = {"nodes": ["node-1"]}
+    calls: list[Call] = [("drain", given) for given in (selector, nodes, selector | nodes, {})]
+
+    selected, named, both, neither = answers("example:shop", calls)
+
+    assert json.loads(selected[1])["answer"] == json.loads(named[1])["answer"]
+    assert both == neither
+    assert "give either nodes or a selector" in both[1]

@@ -395,7 +395,7 @@ def test_the_right_to_get_is_enough_for_many_objects(serve):
         ("try", {"commands": RESTART}),
         ("try", {"commands": RESTART, "with_objects": json.dumps(node("n3"))}),
         ("check", {"manifests": json.dumps(web())}),
-        ("simulate_upgrade", {"workload": "deploy/web"}),
+        ("simulate_upgrade", {"target": "deploy/web"}),
         ("drain", {"nodes": ["n1"]}),
         ("failure", {"nodes": ["n1"]}),
     ],

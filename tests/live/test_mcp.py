@@ -23,7 +23,7 @@ def answers(pod: str, *options: str) -> list[str]:
             for name, given in (
                 ("pending", {}),
                 ("why", {"target": pod}),
-                ("preempt", {"pod": pod}),
+                ("preempt", {"target": pod}),
             ):
                 (content,) = (await client.call_tool(name, given)).content
                 assert isinstance(content, TextContent)

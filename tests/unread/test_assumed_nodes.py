@@ -297,7 +297,7 @@ def test_agents_get_answers_about_changes_but_not_about_nodes(tmp_path):
     server = create_server(Rereader(sources, Display(), AutoscalerOptions()))
     calls = {
         "try": {"commands": RESTART},
-        "simulate_upgrade": {"workload": "deploy/web"},
+        "simulate_upgrade": {"target": "deploy/web"},
         "drain": {"nodes": ["rack-a"]},
     }
 

@@ -243,7 +243,7 @@ def test_the_tools_for_agents_read_the_namespace_that_they_are_asked_about(tmp_p
     calls = {
         "try": {"commands": f"{OVER_QUOTA} -n blog"},
         "check": {"manifests": json.dumps(manifest("blog"))},
-        "simulate_upgrade": {"workload": "deploy/blog/store", "replicas": 9},
+        "simulate_upgrade": {"target": "deploy/blog/store", "replicas": 9},
     }
 
     async def call_all(reader):

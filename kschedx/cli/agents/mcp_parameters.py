@@ -9,6 +9,9 @@ Proof = Annotated[
     str | None, Field(description="The proof of a statement of the last answer, to see its facts.")
 ]
 Manifests = Annotated[str, Field(description="Kubernetes manifests as YAML or JSON, not a path.")]
+NodeSelector = Annotated[
+    str, Field(description="Or the nodes with these labels: topology.kubernetes.io/zone=b.")
+]
 AS_KUBECTL: Final = Field(description="As the option of kubectl drain.")
 KubectlSeconds = Annotated[
     int, Field(description="As the option of kubectl drain, in seconds.", ge=0)

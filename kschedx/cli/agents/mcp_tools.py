@@ -49,6 +49,7 @@ from kschedx.cli.agents.mcp_parameters import (
     KubectlSeconds,
     Manifests,
     Namespace,
+    NodeSelector,
     Proof,
     WithObjects,
     WithoutObjects,
@@ -149,7 +150,7 @@ class Tools:
 
     def preempt(
         self,
-        pod: Annotated[str, Field(description="POD or NAMESPACE/POD.")],
+        target: Annotated[str, Field(description="POD, NAMESPACE/POD or KIND/NAME.")],
         namespace: Namespace = None,
         proof: Proof = None,
         with_objects: WithObjects = "",
@@ -163,7 +164,7 @@ class Tools:
 
         If it cannot, name the lowest PriorityClass that would help, and what else to do.
         """
-        question = PreemptQuestion(pod, namespace, priority_class, priority=priority)
+        question = PreemptQuestion(target, namespace, priority_class, priority=priority)
         return self._answer(
             ("preempt", question),
             proof,
@@ -173,7 +174,7 @@ class Tools:
 
     def simulate_upgrade(
         self,
-        workload: Annotated[
+        target: Annotated[
             str | None,
             Field(description="KIND/NAME, such as sts/db. Without it and manifests: all, in turn."),
         ] = None,
@@ -213,40 +214,41 @@ class Tools:
         )
 
         def ask(snapshot: Snapshot, setup: Setup) -> BriefReport:
-            if workload is None and not manifests:
+            if target is None and not manifests:
                 if edits != WorkloadEdits():
-                    raise KschedxError("no-workload", "a change needs a workload")
+                    raise KschedxError("no-workload", "a change needs a workload as its target")
                 return simulate_all(snapshot, setup, UpgradeOptions(), namespace)
             to = _parse_change(manifests, base, namespace, snapshot) if manifests else None
             change = replace(edits.parse(), manifest_change=to)
             # This contacts the API server only with --dry-run=server or --read-keys.
             snapshot = self._cluster.query_server(
-                snapshot, lambda s: writes_of_change(s, setup, (workload, namespace), change)
+                snapshot, lambda s: writes_of_change(s, setup, (target, namespace), change)
             )
             return simulate_change(
-                snapshot, setup, (workload, namespace), change, UpgradeOptions(policies=False)
+                snapshot, setup, (target, namespace), change, UpgradeOptions(policies=False)
             )
 
-        key = ("simulate_upgrade", workload, namespace, repr(edits), manifests, base)
+        key = ("simulate_upgrade", target, namespace, repr(edits), manifests, base)
         what_if = WhatIf(with_objects, without_objects, add_nodes, namespace)
         return self._answer(
             key,
             proof,
             ask,
             what_if,
-            (namespace, workload),
+            (namespace, target),
             RequiredInput.CHANGE,
             find_namespaces=partial(_namespaces_in, manifests, base),
         )
 
     def drain(
         self,
-        nodes: Annotated[list[str], Field(description="The nodes, in order.", min_length=1)],
+        nodes: Annotated[list[str] | None, Field(description="The nodes, in order.")] = None,
         ignore_daemonsets: Annotated[bool, AS_KUBECTL] = True,
         delete_emptydir_data: Annotated[bool, AS_KUBECTL] = False,
         force: Annotated[bool, AS_KUBECTL] = False,
         proof: Proof = None,
         *,
+        selector: NodeSelector = "",
         disable_eviction: Annotated[bool, AS_KUBECTL] = False,
         pod_selector: Annotated[str, AS_KUBECTL] = "",
         grace_period: KubectlSeconds | None = None,
@@ -261,7 +263,6 @@ class Tools:
         add_nodes: AddNodes = None,
     ) -> str:
         """Simulate kubectl drain: do the nodes get empty, and which workloads lose Ready pods?"""
-        names = tuple(dict.fromkeys(nodes))
         options = DrainOptions(
             ignore_daemonsets=ignore_daemonsets,
             delete_emptydir_data=delete_emptydir_data,
@@ -273,12 +274,19 @@ class Tools:
         )
 
         def ask(snapshot: Snapshot, setup: Setup) -> BriefReport:
-            # The selector is parsed here, so that `_answer` reports a syntax error to the agent.
+            if bool(nodes) == bool(selector.strip()):
+                raise KschedxError("usage", "give either nodes or a selector")
+            # Selectors are parsed here, so that `_answer` reports a syntax error to the agent.
             all_options = replace(options, pod_selector=parse_selector_text(pod_selector))
-            plan = DrainPlan(all_options, timing=Timing(stop_seconds=stop_seconds))
+            plan = DrainPlan(
+                all_options,
+                timing=Timing(stop_seconds=stop_seconds),
+                selector=None if nodes else parse_selector_text(selector),
+            )
+            names = resolve_node_names(snapshot, nodes, selector)
             return simulate_drain(snapshot, names, setup, plan)
 
-        key = ("drain", names, options, pod_selector, stop_seconds)
+        key = ("drain", tuple(nodes or ()), selector, options, pod_selector, stop_seconds)
         return self._answer(key, proof, ask, WhatIf(with_objects, without_objects, add_nodes))
 
     def check(
@@ -382,10 +390,7 @@ class Tools:
         self,
         nodes: Annotated[list[str] | None, Field(description="The nodes that fail.")] = None,
         *,
-        selector: Annotated[
-            str,
-            Field(description="Or the nodes with these labels: topology.kubernetes.io/zone=b."),
-        ] = "",
+        selector: NodeSelector = "",
         each: Annotated[
             str,
             Field(
@@ -419,7 +424,7 @@ class Tools:
 
     def max(
         self,
-        workload: Annotated[str, Field(description="KIND/NAME, such as deploy/web.")],
+        target: Annotated[str, Field(description="KIND/NAME, such as deploy/web.")],
         of: Annotated[
             Literal["replicas", "cpu", "memory"],
             Field(description="The number of replicas, or a request of a container."),
@@ -438,11 +443,11 @@ class Tools:
 
         def ask(snapshot: Snapshot, setup: Setup) -> BriefReport:
             requested = RequestedMaximum(RequestedChange(), container, of)
-            question = requested.question(snapshot, workload, namespace)
+            question = requested.question(snapshot, target, namespace)
             return find_maximum(snapshot, question, setup, UpgradeOptions())
 
         what_if = WhatIf(with_objects, without_objects, add_nodes, namespace)
-        return self._answer(("max", workload, of, namespace, container), proof, ask, what_if)
+        return self._answer(("max", target, of, namespace, container), proof, ask, what_if)
 
     def _require_own_cluster(self, script: Script) -> None:
         """Raise UnreadableError if the script names another context or kubeconfig than the server.
