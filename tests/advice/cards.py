@@ -63,6 +63,7 @@ class Card(NamedTuple):
             fixes = report["explanations"][0]["fixes"]["items"]
         else:
             fixes = report["fixes"]
+            fixes = fixes["items"] if isinstance(fixes, dict) else fixes  # as `preempt` has them
         return cls([PrintedFix.of(fix) for fix in fixes])
 
     @property

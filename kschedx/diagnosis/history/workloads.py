@@ -42,6 +42,7 @@ from kschedx.model.cluster.workloads.ownership import Owner, ordinal_of, owner_o
 from kschedx.model.cluster.workloads.pod_counts import jobs_of
 from kschedx.model.cluster.workloads.revisions import (
     changes_since,
+    is_of_revision,
     revisions_of,
     template_changes,
     template_of_revision,
@@ -212,7 +213,7 @@ class WorkloadChanges(Record):
 
     def _template_suspect(self, workload: Workload) -> Suspect | None:
         """Return the latest template change in the period that can affect other pods, or None."""
-        for newer, older in pairwise(revisions_of(workload, self.cluster.snapshot)):
+        for newer, older in pairwise(self._revisions_without_failed_releases(workload)):
             if not self._was_replaced_in_period(workload, older, newer):
                 return None
             old = template_of_revision(older)
@@ -225,6 +226,46 @@ class WorkloadChanges(Record):
                 suspect = Suspect(recent, earlier_revision=older)
                 return self._with_affected_pods(suspect, workload, _creation_time(newer), old, new)
         return None
+
+    def _revisions_without_failed_releases(self, workload: Workload) -> list[Revision]:
+        """Return the revisions, the newest first, without those that were given up half-way.
+
+        A release that never replaced the pods has freed no room, so leaving it has taken none.
+        """
+        revisions = list(revisions_of(workload, self.cluster.snapshot))
+        if not revisions:
+            return []
+        current, *earlier = revisions
+        times = (
+            _creation_time(pod) for pod in self._pods(workload) if is_of_revision(pod, current)
+        )
+        oldest_pod_time = min(filter(None, times), default="")
+        kept = [current]
+        for position, revision in enumerate(earlier):
+            # A complete rollout would have replaced a pod that is older than the revision.
+            is_outlived = "" < oldest_pod_time < _creation_time(revision)
+            if not (
+                is_outlived or self._never_had_node(revision, kept[-1], earlier[position + 1 :])
+            ):
+                kept.append(revision)
+        return kept
+
+    def _never_had_node(
+        self, revision: Revision, successor: Revision, predecessors: Sequence[Revision]
+    ) -> bool:
+        """Return whether a revision selects no node, and its successor has gone back on that.
+
+        Without the way back, the revision may have run on a pool that has been replaced since.
+        """
+        rules = _node_rules_of(revision)
+        later_rules = _node_rules_of(successor)
+        is_taken_back = _time_of_rollout(successor, revision) is None or any(
+            _node_rules_of(predecessor) == later_rules for predecessor in predecessors
+        )
+        if rules == later_rules or not is_taken_back:
+            return False
+        affinity = RequiredNodeAffinity.of(Pod(spec=revision.template.spec))
+        return not any(map(affinity.matches, self.cluster.nodes.values()))
 
     def _was_replaced_in_period(self, workload: Workload, older: Revision, newer: Revision) -> bool:
         if time := _time_of_rollout(newer, older):
@@ -279,6 +320,11 @@ def _scaling_history_of(cluster: ClusterView, owner: Owner) -> ScalingHistory | 
 
 def _creation_time(item: Object) -> str:
     return item.metadata.creation_timestamp or ""
+
+
+def _node_rules_of(revision: Revision) -> object:
+    spec = revision.template.spec
+    return spec.node_selector, spec.required_node_affinity
 
 
 def _time_of_rollout(newer: Revision, older: Revision) -> str | None:
