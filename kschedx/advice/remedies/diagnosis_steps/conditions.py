@@ -7,7 +7,7 @@ dropped. An `Investigation` has the pod's diagnosis, and the evidence on which t
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING
 
 from kschedx.advice.edits.added_nodes import AddNode
@@ -23,8 +23,12 @@ from kschedx.advice.remedies.new_nodes.models import is_in_dead_zone
 from kschedx.diagnosis.leads.actors import TEMPORARY_TAINT_WORDS
 from kschedx.diagnosis.rejections.funnel import FunnelStage
 from kschedx.model.api.optional import KUEUE_WORKLOAD
+from kschedx.model.api.pod import Pod, PodSpec, PodTemplate
+from kschedx.model.api.workloads.job import CronJob, Job
 from kschedx.model.cluster.nodes.node_kinds import is_one_computer
 from kschedx.model.cluster.status.needs import NeedKind
+from kschedx.model.cluster.workloads.owners import owners_of
+from kschedx.model.cluster.workloads.revisions import template_changes
 from kschedx.model.ecosystem.service_pods import service_of
 
 if TYPE_CHECKING:  # a simulation that needs no diagnosis starts faster without it
@@ -114,10 +118,42 @@ def does_not_reach_pod(candidate: Fix, problem: Problem) -> bool:
     # k3s generates a DaemonSet for a Service, and reverts any change of it.
     if edited_pods and (problem.has_outdated_template or service_of(pod)):
         return True
+    if edited_pods and _edits_outdated_job(edited_pods, problem):
+        return True
     # Where the pod differs from its template, something else sets the field, such as a webhook.
     return any(
         evidence.template_differences.are_affected_by_edit(pod, edited) for edited in edited_pods
     )
+
+
+def _edits_outdated_job(edited_pods: Sequence[Pod], problem: Problem) -> bool:
+    """Return whether edits for a Job's pod would go to a CronJob that has moved on since.
+
+    It has if its present template cures the problem, or has other values in the edited fields.
+    """
+    investigation = problem.investigation
+    if investigation is None:
+        return False
+    pod = investigation.evidence.pod
+    match list(owners_of(pod, investigation.evidence.snapshot)):
+        case [Job() as job, CronJob() as cron_job, *_]:
+            differing = _changed_paths(job.template.spec, cron_job.template.spec)
+        case _:
+            return False
+    return is_cured_by_next_run(investigation) or any(
+        differing & _changed_paths(pod.spec, edited.spec) for edited in edited_pods
+    )
+
+
+def is_cured_by_next_run(investigation: Investigation) -> bool:
+    """Return whether the pod's Job has a fault that its CronJob no longer has."""
+    lead = investigation.decisive_lead
+    return lead is not None and lead.code == "pod-outdated" and isinstance(lead.facts.item, Job)
+
+
+def _changed_paths(old: PodSpec, new: PodSpec) -> set[str]:
+    changes = template_changes(PodTemplate(spec=old), PodTemplate(spec=new))
+    return {change.path for change in changes}
 
 
 def changes_kueue_selector(candidate: Fix, problem: Problem) -> bool:

@@ -10,6 +10,7 @@ from typing import Final
 from kschedx.advice.edits.manual import ManualStep
 from kschedx.advice.fix import Fix
 from kschedx.advice.remedies.diagnosis_steps.common_steps import wait_step
+from kschedx.advice.remedies.diagnosis_steps.conditions import is_cured_by_next_run
 from kschedx.advice.remedies.diagnosis_steps.foreign_rules import foreign_rule_step
 from kschedx.advice.remedies.diagnosis_steps.proposals import proposals_for
 from kschedx.advice.remedies.recreate_job import propose_recreating_job
@@ -52,6 +53,8 @@ def can_reach_cause(step: ManualStep, search: RemedySearch) -> bool:
     investigation = search.problem.investigation
     if investigation is None or not step.changes_template:
         return True
+    if is_cured_by_next_run(investigation):
+        return False
     evidence = investigation.evidence
     if search.problem.has_outdated_template and propose_recreating_job(evidence, search.scheduler):
         return False
