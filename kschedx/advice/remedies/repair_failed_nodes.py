@@ -14,16 +14,15 @@ from typing import ClassVar, Final
 
 from kschedx.advice.edits.edit import Cost, Edit, FixScope
 from kschedx.advice.edits.manual import ManualStep, waiting_step
-from kschedx.advice.edits.nodes import Uncordon
 from kschedx.advice.fix import Fix
 from kschedx.advice.remedies.remedy import Remedy
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.advice.trial import Proof
 from kschedx.advice.trials.goal import GoalSearch
-from kschedx.advice.trials.outcomes import OutcomeSimulator
 from kschedx.advice.trials.search import ProposedEdits
 from kschedx.base.record import replace
 from kschedx.base.words import join_few_names
+from kschedx.changes.scenarios.drain.local_data import is_on_node
 from kschedx.changes.scenarios.failure import SimulatedFailure
 from kschedx.changes.scenarios.missing_pods import describe_unreachable_volume
 from kschedx.changes.verdicts.risk import Risk, RiskCode
@@ -35,6 +34,7 @@ from kschedx.model.cluster.storage.claims import (
 )
 from kschedx.model.cluster.wording.printed_commands import kubectl
 from kschedx.model.cluster.workloads.ownership import Owner
+from kschedx.replay.simulate.change import Settle, Uncordon
 from kschedx.replay.simulate.effect import Effect
 from kschedx.replay.simulate.effect_reader import active_pods_of, budgets_left_broken
 from kschedx.replay.simulate.scenario import Simulated
@@ -105,9 +105,10 @@ def _action_for_lost_volume(loss: Effect, world: World) -> str:
 
 
 def _advice_for_volume_on_cordoned_node(owner: Owner, run: Simulated) -> Iterator[Fix]:
-    """Yield the two ways out if only cordoned nodes reach a volume: wait for them, or copy it.
+    """Yield the two ways out if only cordoned nodes reach a volume: wait, or move the pod.
 
-    Only the workload's first such volume is considered.
+    A local volume has to be copied. One that outlives its node, such as the disk of a zone, only
+    needs another node. Only the workload's first such volume is considered.
     """
     world = run.world
     pods = active_pods_of(owner, world.initial.store)
@@ -121,9 +122,13 @@ def _advice_for_volume_on_cordoned_node(owner: Owner, run: Simulated) -> Iterato
         if not nodes or not all(node.spec.unschedulable for node in nodes):
             continue
         names = [node.name for node in nodes]
+        is_local = volume.spec.local is not None or any(
+            is_on_node(volume, node, world.snapshot) for node in nodes
+        )
+        may_lose_data = Row(Label.HARM, "the data is lost if the node does not come back")
         wait = ManualStep(
             f"Accept that {owner} lacks that pod until you uncordon {join_few_names(names)}",
-            (Row(Label.HARM, "the data is lost if the node does not come back"),),
+            (may_lose_data,) if is_local else (),
             command=kubectl("uncordon", *names),
             expected_result="its pod starts there again, with its data",
             remedy=RemedyKind.WAIT,
@@ -131,30 +136,42 @@ def _advice_for_volume_on_cordoned_node(owner: Owner, run: Simulated) -> Iterato
         fix = Fix.of_manual_step(wait)
         until = waiting_step("make the change", "until the work on the node is done")
         fix = fix.with_steps((until, *fix.steps))
-        if _recovers_after_uncordon(owner, names, run):
+        if recovers_after_uncordon(owner, names, run):
             # The risk itself stays, since the pod is missing until then.
             fix = fix.with_trial(proof=Proof.UNCERTAIN)
         yield fix
 
-        copy = ManualStep(
-            f"First copy the data of claim {claim} to a volume that other nodes can reach",
-            (Row(Label.HARM, "the app must stop while you copy, and then use the new claim"),),
-            expected_result="its pod can move",
-            remedy=RemedyKind.MOVE_POD,
-        )
-        yield Fix.of_manual_step(copy)
+        move = _copy_data_step(claim) if is_local else _spare_node_step(claim, names[0])
+        yield Fix.of_manual_step(move)
         return
 
 
-def _recovers_after_uncordon(owner: Owner, nodes: Sequence[str], run: Simulated) -> bool:
+def _copy_data_step(claim: str) -> ManualStep:
+    return ManualStep(
+        f"First copy the data of claim {claim} to a volume that other nodes can reach",
+        (Row(Label.HARM, "the app must stop while you copy, and then use the new claim"),),
+        expected_result="its pod can move",
+        remedy=RemedyKind.MOVE_POD,
+    )
+
+
+def _spare_node_step(claim: str, model: str) -> ManualStep:
+    return ManualStep(
+        f"Add a node like {model} that reaches the volume of claim {claim}, and do not drain it",
+        expected_result="its pod can move there, with its data",
+        remedy=RemedyKind.ADD_MACHINES,
+    )
+
+
+def recovers_after_uncordon(owner: Owner, nodes: Sequence[str], run: Simulated) -> bool:
     """Return whether the workload gets all its pods, if the nodes are uncordoned after `run`."""
-    waiting = (live.pod for live in active_pods_of(owner, run.world.store) if not live.node)
-    pod = next(waiting, None)
-    if pod is None:
-        return False
-    outcomes = OutcomeSimulator(run.scenario.control_plane, run.world.cluster)
-    outcome = outcomes.quick_outcome(tuple(map(Uncordon, nodes)), pod)
-    return outcome is not None and outcome.reaches_goal
+    # Further steps change a simulated cluster in place, so the change is simulated anew.
+    result = run.scenario.simulate(run.world.choices.repeat()).result
+    result = result.continue_with(*map(Uncordon, nodes), Settle())
+    pods = list(active_pods_of(owner, result.world.store))
+    effect = result.effect_reader.effect_on(owner)
+    is_ready = all(live.ready and live.key not in result.world.not_checked for live in pods)
+    return bool(pods) and is_ready and not effect.ends_with_fewer_pods
 
 
 class RepairFailedNodes(Edit):

@@ -3,6 +3,7 @@
 import pytest
 
 from tests.advice.cards import asked, output_of
+from tests.advice.on_call import named, recorded_card
 from tests.replay.simulate.clusters import deployment, node, stateful_set
 
 
@@ -37,3 +38,25 @@ def test_out_of_service_warns_of_two_writers_only_if_a_pod_has_a_claim(volumes, 
     out = output_of(items, "why", "sts/db")
 
     assert f"a forced deletion lets {danger}" in " ".join(out.split())
+
+
+def tie_to_host(items):
+    affinity = named(items, "PersistentVolume", "pvc-356")["spec"]["nodeAffinity"]
+    (term,) = affinity["required"]["nodeSelectorTerms"]
+    term["matchExpressions"][0] |= {"key": "kubernetes.io/hostname", "values": ["node-1"]}
+
+
+def make_local(items):
+    spec = named(items, "PersistentVolume", "pvc-356")["spec"]
+    del spec["csi"]
+    spec["local"] = {}
+
+
+@pytest.mark.parametrize("edit", [None, tie_to_host, make_local])
+def test_only_a_local_volume_loses_its_data_with_the_drained_node(edit):
+    zone = "topology.kubernetes.io/zone=zone-1"
+
+    wait, move = recorded_card("disk-of-a-zone", "simulate-drain", "-l", zone, edit=edit).shown
+
+    assert ("the data is lost" in wait.text) == bool(edit)
+    assert move.action.startswith("First copy the data" if edit else "Add a node like node-1")

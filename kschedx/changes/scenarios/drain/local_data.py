@@ -31,7 +31,7 @@ def lost_claims(simulated: SimulatedMaintenance) -> tuple[str, ...]:
         node = simulated.world.initial.cluster.nodes[name]
         for view in node.pods:
             for claim, volume in bound_volumes(view.pod, snapshot):
-                if _is_on_node(volume, node.node, snapshot):
+                if is_on_node(volume, node.node, snapshot):
                     claims.add(claim)
     return tuple(sorted(claims))
 
@@ -54,7 +54,7 @@ def tied_node(live: LivePod, simulated: SimulatedMaintenance) -> tuple[str, tupl
     for name in plan.nodes:
         node = nodes[name].node
         claims = tuple(
-            claim for claim, volume in volumes if _is_on_node(volume, node, plan.snapshot)
+            claim for claim, volume in volumes if is_on_node(volume, node, plan.snapshot)
         )
         if claims or (selected_host and selected_host == node.labels.get(HOSTNAME)):
             return name, claims
@@ -76,7 +76,7 @@ def zonal_pods(simulated: SimulatedMaintenance) -> list[LivePod]:
         terms = volume_node_affinity(volume)
         if all(satisfies_volume_affinity(terms, labels) for labels in labels_by_zone.values()):
             return False
-        return not _is_on_node(volume, node, plan.snapshot)
+        return not is_on_node(volume, node, plan.snapshot)
 
     pods: list[LivePod] = []
     for node in nodes:
@@ -87,7 +87,7 @@ def zonal_pods(simulated: SimulatedMaintenance) -> list[LivePod]:
     return pods
 
 
-def _is_on_node(volume: PersistentVolume, node: Node, snapshot: Snapshot) -> bool:
+def is_on_node(volume: PersistentVolume, node: Node, snapshot: Snapshot) -> bool:
     """Return whether the volume's data is on the node's own disks."""
     terms = volume_node_affinity(volume)
     if terms is None:
