@@ -87,12 +87,14 @@ def _touches_only_changed_fields(edit: Edit, problem: Problem) -> bool:
 def _prefers_higher_priority(fix: Fix, _: Fix, problem: Problem) -> bool:
     """If another pod took the place, or a DaemonSet's pod lacks room, a priority comes first.
 
-    That does not hold if it needs a new class above the class of the other pod, or if the
-    DaemonSet would evict a pod that has no controller.
+    That does not hold if it needs a new class above the class of the other pod, if it may lose
+    data, or if the DaemonSet would evict a pod that has no controller.
     """
     competitors = pods_in_its_place(problem)
     edit = fix.edits[0]
     if not isinstance(edit, RaisePriority) or len(fix.edits) > 1 or outbids(edit, competitors):
+        return False
+    if fix.trial.price.own_losses.short_workload_count:
         return False
     loses_bare_pod = any(
         effect.is_harmed and effect.workload.kind == BARE_POD for effect in fix.trial.effects

@@ -8,9 +8,10 @@ from collections.abc import Sequence
 
 from kschedx.advice.commands.edit_steps import steps_for_edits
 from kschedx.advice.commands.node_commands import refine_kind_by_pools
+from kschedx.advice.commands.operator_jobs import RecreateJob
 from kschedx.advice.delivery import Delivery
 from kschedx.advice.edits.cloud_pools import remedy_kind_in_cluster
-from kschedx.advice.edits.edit import Edit, FixScope, apply_to_workload
+from kschedx.advice.edits.edit import Edit, FixScope, PodEdit, apply_to_workload
 from kschedx.advice.edits.manual import ManualStep
 from kschedx.advice.fix import Fix
 from kschedx.advice.harm import may_stop_serving, prices_of
@@ -89,6 +90,7 @@ def with_price(candidate: Fix, scope: FixScope) -> Fix:
     edit_drawbacks = (text for edit in edits for text in edit.drawbacks(pod))
     drawbacks = *price.drawbacks, *prices_of(edits, pod, cluster), *edit_drawbacks
     leaves_data = any(any(edit.lost_data(pod)) for edit in edits)
+    leaves_data = leaves_data or _deletes_used_claims(edits, scope)
     candidate = candidate.with_price(
         dips=price.dips or ((dip,) if dip else ()),
         drawbacks=tuple(dict.fromkeys(drawbacks)),
@@ -99,3 +101,11 @@ def with_price(candidate: Fix, scope: FixScope) -> Fix:
         candidate.with_steps(candidate.steps or steps_for_edits(edits, pod, cluster)),
         remedy_kind_override=refine_kind_by_pools(kind, edits, scope),
     )
+
+
+def _deletes_used_claims(edits: Sequence[Edit], scope: FixScope) -> bool:
+    """Return whether the edits need a new Job of an operator, whose claims may hold data."""
+    if scope.is_new_pod or not any(isinstance(edit, PodEdit | RecreateJob) for edit in edits):
+        return False
+    job = RecreateJob.of(scope.pod, scope.cluster.snapshot)
+    return job is not None and bool(job.used_claims(scope.pod, scope.cluster))

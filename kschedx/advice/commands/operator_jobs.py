@@ -5,7 +5,7 @@ that Job's pod is Pending, correcting the custom resource is not enough, because
 settings with which it was created.
 """
 
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterator
 from typing import ClassVar, Final, Self
 
 from kschedx.advice.edits.edit import Cost, Edit, FixScope, Step
@@ -17,6 +17,7 @@ from kschedx.base.words import noun_and_names
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.storage import PersistentVolumeClaim
 from kschedx.model.cluster.storage.claims import claim_name
+from kschedx.model.cluster.storage.unused_claims import is_volume_unused
 from kschedx.model.cluster.views.cluster_view import ClusterView
 from kschedx.model.cluster.wording.command_line import (
     NO_COMMAND,
@@ -74,12 +75,26 @@ class RecreateJob(Edit):
 
     def rows(self, scope: FixScope) -> Iterator[Row]:
         notes = self.owner.owner_kind.job_notes
+        claims = self._claims(scope.pod, scope.cluster.snapshot)
+        used = self.used_claims(scope.pod, scope.cluster)
+        if claims and all(claims.values()) and not used:
+            names = noun_and_names("claim", list(claims))
+            yield Row(Label.NOTE, f"delete {names} too, which no pod has used")
+            return
         for container in scope.pod.spec.containers:
             if container.name in notes:
                 yield Row(Label.NOTE, notes[container.name])
-        if bound := _bound_claim_names(self._claims(scope.pod, scope.cluster.snapshot)):
-            yield Row(Label.HARM, f"the data of {noun_and_names('claim', bound)} is lost")
+        if used:
+            yield Row(Label.HARM, f"any data in {noun_and_names('claim', used)} is lost")
             yield LOSES_DATA
+
+    def used_claims(self, pod: Pod, cluster: ClusterView) -> list[str]:
+        """Return the names of the claims that go with the Job, and that may hold data."""
+        return [
+            name
+            for name, claim in self._claims(pod, cluster.snapshot).items()
+            if claim and claim.spec.volume_name and not is_volume_unused(claim, pod, cluster)
+        ]
 
     def apply(self, pod: Pod, cluster: ClusterView) -> tuple[Pod, ClusterView]:
         job = pod.metadata.controller
@@ -90,8 +105,8 @@ class RecreateJob(Edit):
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
         claims = self._claims(pod, cluster.snapshot)
-        if _bound_claim_names(claims):
-            # A bound claim may hold data, and no printed command deletes data.
+        if self.used_claims(pod, cluster):
+            # No printed command deletes data.
             check = checks.backups(pod.namespace)
             return Step(
                 self.code, self.message, confirm_command=check.command, look_for=check.look_for
@@ -116,7 +131,3 @@ class RecreateJob(Edit):
             if volume.persistent_volume_claim and (name := claim_name(pod, volume)):
                 claims[name] = snapshot.get(PersistentVolumeClaim, f"{pod.namespace}/{name}")
         return claims
-
-
-def _bound_claim_names(claims: Mapping[str, PersistentVolumeClaim | None]) -> list[str]:
-    return [name for name, claim in claims.items() if claim and claim.spec.volume_name]

@@ -164,9 +164,9 @@ def passes_shortage_on(candidate: Fix, problem: Problem) -> bool:
         spared.update(effect.workload for effect in bare_pods)
     elif any(effect.is_bystander and effect.ends_with_no_ready_pod for effect in bare_pods):
         return True
-    has_other_losses = (
-        candidate.count_losses(spared | blamed_workloads(problem)).short_workload_count > 0
-    )
+    losses = candidate.count_losses(spared | blamed_workloads(problem))
+    own_losses = candidate.trial.price.own_losses
+    has_other_losses = losses.short_workload_count > own_losses.short_workload_count
     return has_other_losses or bool(workloads_left_short(effects, problem))
 
 

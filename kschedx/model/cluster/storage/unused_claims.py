@@ -5,19 +5,26 @@ advice is harmless only for an empty volume, so `is_volume_unused` returns False
 evidence is incomplete.
 """
 
+from typing import Final
+
 from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.storage import PersistentVolumeClaim, VolumeAttachment
-from kschedx.model.api.workloads.job import CronJob
+from kschedx.model.api.workloads.job import CronJob, Job
+from kschedx.model.cluster.clock import seconds_between
 from kschedx.model.cluster.storage.claims import volume_of
 from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.workloads.owners import owners_of
 from kschedx.model.cluster.workloads.ownership import controller_chain, manifest_pod_spec
 from kschedx.model.snapshot.kinds import WORKLOADS_BY_NAME
 from kschedx.model.snapshot.snapshot import Snapshot, key_of
 
+_SAME_STEP_SECONDS: Final = 15
+"""Within this time after a claim's creation, no earlier pod can have filled it and gone again."""
+
 
 def is_volume_unused(claim: PersistentVolumeClaim, pod: Pod, cluster: ClusterView) -> bool:
-    """Return whether the claim's volume was created empty while `pod` was already waiting."""
+    """Return whether the claim's volume was created empty for `pod`, which has never had a node."""
     snapshot = cluster.snapshot
     volume = volume_of(key_of(claim), snapshot)
     if volume is None or claim.spec.data_source or claim.spec.data_source_ref:
@@ -31,8 +38,11 @@ def is_volume_unused(claim: PersistentVolumeClaim, pod: Pod, cluster: ClusterVie
         return False
     pod_created = cluster.calendar.seconds_from_start(real_pod.metadata.creation_timestamp)
     volume_created = cluster.calendar.seconds_from_start(volume.metadata.creation_timestamp)
+    if pod_created is None or volume_created is None:
+        return False
+    job = _job_made_with(claim, real_pod, snapshot)
     # A pod that is younger than the volume may have had a predecessor that wrote to it.
-    if pod_created is None or volume_created is None or pod_created > volume_created:
+    if pod_created > volume_created and job is None:
         return False
     if not snapshot.was_read(VolumeAttachment):
         return False
@@ -40,11 +50,29 @@ def is_volume_unused(claim: PersistentVolumeClaim, pod: Pod, cluster: ClusterVie
     is_attached = any(
         attachment.spec.source.persistent_volume_name == volume.name for attachment in attachments
     )
-    return not is_attached and not _has_other_users(claim, pod, snapshot)
+    return not is_attached and not _has_other_users(claim, pod, job, snapshot)
 
 
-def _has_other_users(claim: PersistentVolumeClaim, pod: Pod, snapshot: Snapshot) -> bool:
-    """Return whether any pod or workload names the claim, besides `pod` and its controllers.
+def _job_made_with(claim: PersistentVolumeClaim, pod: Pod, snapshot: Snapshot) -> Job | None:
+    """Return the Job that an operator has made with the claim, if `pod` is its first; else None.
+
+    The operator creates the claim first, so the volume may be a little older than the pod.
+    """
+    job = next(iter(owners_of(pod, snapshot)), None)
+    if not isinstance(job, Job) or job.status.failed or job.status.succeeded:
+        return None
+    claim_owner = claim.metadata.controller
+    job_owner = job.metadata.controller
+    if claim_owner is None or job_owner is None or claim_owner.uid != job_owner.uid:
+        return None
+    gap = seconds_between(claim.metadata.creation_timestamp, pod.metadata.creation_timestamp)
+    return job if gap <= _SAME_STEP_SECONDS else None
+
+
+def _has_other_users(
+    claim: PersistentVolumeClaim, pod: Pod, job: Job | None, snapshot: Snapshot
+) -> bool:
+    """Return whether any pod or workload names the claim, but `pod`, its controllers and `job`.
 
     Workloads count too, because their pods may have used the volume and be gone by now.
     """
@@ -52,6 +80,8 @@ def _has_other_users(claim: PersistentVolumeClaim, pod: Pod, snapshot: Snapshot)
         pod.metadata.uid,
         *(owner.metadata.uid for owner in controller_chain(pod, snapshot)),
     }
+    if job is not None:
+        own_uids.add(job.metadata.uid)
     kinds: tuple[type[Object], ...] = (Pod, CronJob, *WORKLOADS_BY_NAME.values())
     for kind in kinds:
         for item in snapshot.all(kind).values():
