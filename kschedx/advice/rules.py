@@ -44,6 +44,7 @@ from kschedx.advice.remedies.raise_priority import (
     outbids_class_of_victims,
     priority_moves_outage,
     raises_priority_without_reason,
+    stops_what_job_serves,
 )
 from kschedx.advice.remedies.relax_limit_range import raises_older_maximum
 from kschedx.advice.remedies.relax_node_rules import (
@@ -293,6 +294,11 @@ FIX_RULES: Final = (
         "above-target",
         "It lowers the maximum of an autoscaler whose pods are above its target.",
         caps_busy_autoscaler,
+    ),
+    FixRule(
+        "stops-what-it-serves",
+        "It evicts the last pod of the resource that the Job works for, such as its database.",
+        stops_what_job_serves,
     ),
     FixRule("set-by-kueue", "Kueue sets that nodeSelector.", conditions.changes_kueue_selector),
     FixRule(

@@ -27,6 +27,7 @@ from kschedx.base.record import replace
 from tests import builders
 from tests.advice.cards import of_cell, of_release, why
 from tests.advice.objects import namespaced, quota
+from tests.advice.on_call import recorded_answer
 from tests.advice.order_cases import after_deadlock, option
 from tests.cases.clusters import cluster_file
 from tests.changes.detection.changes import CHANGES
@@ -153,6 +154,10 @@ CASES = {
     ),
     "use-is-unknown": Case(cut_after_failed_metrics, "lower-request", DETAILS),
     "above-target": Case(autoscaler_above_its_target, "reduce-replicas"),
+    "stops-what-it-serves": Case(
+        lambda: recorded_answer("join-beside-its-primary", "preempt", "job/pg/pg-2-join"),
+        "raise-priority",
+    ),
     "set-by-kueue": Case(
         recorded("kueue/12-admitted-without-nodes"), "drop-node-selector", DETAILS
     ),

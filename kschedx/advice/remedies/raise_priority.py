@@ -34,6 +34,9 @@ from kschedx.model.api.quantity import scheduler_amount
 from kschedx.model.api.scheduling import PREEMPT_NEVER
 from kschedx.model.cluster.nodes.target_pools import TargetPools
 from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.wording.references import ObjectName
+from kschedx.model.cluster.workloads.operators import operator_of_pod
+from kschedx.model.cluster.workloads.ownership import workload_kind
 from kschedx.model.cluster.workloads.pod_workload import top_workload
 from kschedx.replay.engine.attempt import Attempt
 from kschedx.replay.simulate.chance import MAX_NODES_FOR_SAMPLING
@@ -224,6 +227,27 @@ def priority_moves_outage(candidate: Fix, problem: Problem) -> bool:
         return False
     raises_priority = any(isinstance(edit, RaisePriority) for edit in candidate.edits)
     return raises_priority and passes_shortage_on(candidate, problem)
+
+
+def stops_what_job_serves(candidate: Fix, problem: Problem) -> bool:
+    """Return whether a fix for an operator's Job evicts the last pod of the Job's own resource.
+
+    Such a Job works with the running instances. That of a new database replica, for example, copies
+    the data from the primary, and cannot finish while the primary has no node.
+    """
+    pod = problem.pod
+    if pod is None or problem.cluster is None or not candidate.trial.evicted_pods:
+        return False
+    if not workload_kind(pod.metadata.controller).runs_to_completion:
+        return False
+    operated = operator_of_pod(pod, problem.cluster.snapshot)
+    if operated is None:
+        return False
+    resource = ObjectName(operated.kind, pod.namespace, operated.name)
+    return any(
+        effect.workload == resource and effect.is_bystander and effect.ends_with_no_ready_pod
+        for effect in candidate.trial.effects
+    )
 
 
 REMEDY: Final = Remedy(

@@ -8,6 +8,7 @@ from kschedx.rows.row import Label
 from tests.advice.cards import in_why_and_try, of_new_workload, stuck_rollout, why
 from tests.advice.found import texts
 from tests.advice.objects import attached_disk, claim_volume
+from tests.advice.on_call import recorded_card
 from tests.replay.simulate.clusters import cluster, daemon_set, deployment, node, pod
 from tests.replay.simulate.stuck_restarts import (
     FULL_SET,
@@ -176,3 +177,14 @@ def test_new_class_gets_a_round_value_below_the_next_one_in_use(values, least, c
     snapshot = cluster(node("n1"), classes, pod("own", "1", owner=("Job", "own")))
 
     assert priority_for(snapshot.all(Pod)["default/own"], least, snapshot).priority == chosen
+
+
+@pytest.mark.parametrize(
+    ("name", "is_offered"),
+    [("join-beside-its-primary", False), ("join-with-an-empty-claim", True)],
+)
+def test_job_of_a_new_replica_may_evict_others_but_not_its_primary(name, is_offered):
+    card = recorded_card(name, "preempt", "job/pg/pg-2-join")
+
+    assert "add-node" in card.offered
+    assert ("raise-priority" in card.mentioned) == is_offered
