@@ -20,6 +20,7 @@ from kschedx.base.words import format_count, inflect, join_few_names
 from kschedx.changes.detection.detectors.availability import workload_risks
 from kschedx.changes.verdicts.risk import Risk, RiskCode, RiskKey
 from kschedx.changes.verdicts.same_risk import grouped_risks, shared_clause
+from kschedx.model.cluster.workloads.ownership import pod_owner_kind
 from kschedx.replay.simulate.effect import Effect
 from kschedx.replay.simulate.outcome import Outcome
 from kschedx.rows.effects import effect_workload_name
@@ -176,11 +177,29 @@ def _added_risks(tried: SimulatedEdits) -> list[Risk]:
         can_compare = is_loss and bool(tried.effects_in_all_orders)
         old = known_by_key.get(risk.key)
         is_new = old is None or (can_compare and _is_worse(risk, old))
+        if is_new and _cannot_start_today(risk, tried):
+            continue
         if is_new and not (is_loss and risk.workload in harmed):
             added.append(risk)
             if is_loss:
                 harmed.add(risk.workload)
     return added
+
+
+def _cannot_start_today(risk: Risk, tried: SimulatedEdits) -> bool:
+    """Return whether the risk is about a next pod that fails without the change and the fix too.
+
+    A fix such as a new node gives that pod room, and the change then seems to take it away.
+    """
+    if risk.code is not RiskCode.NO_RESTART or risk.workload is None:
+        return False
+    result = tried.goal.without_edits.result
+    if risk.effect is not None:
+        restarts = result.restarts
+        return restarts is not None and restarts.fails_without_change(risk.effect.owner)
+    runs = result.next_cron_job_runs
+    is_cron_job = pod_owner_kind(risk.workload.kind).runs_on_schedule
+    return is_cron_job and runs is not None and runs.fails_without_change(risk.workload)
 
 
 def _is_worse(risk: Risk, old: Risk) -> bool:

@@ -186,6 +186,17 @@ class NextRestarts(Record, dict=True):
                     failing[owner] = restart
         return failing
 
+    def fails_without_change(self, owner: Owner) -> bool:
+        """Return whether none of a workload's running pods could be replaced before the change."""
+        world = self._world_before_change
+        scale_ups = ScaleUps(world)
+        pods = [
+            live for live in active_pods_of(owner, world.store) if live.node in world.cluster.nodes
+        ]
+        return bool(pods) and all(
+            Restart(world, self.control_plane, scale_ups, live).fails for live in pods
+        )
+
     def is_unknown(self, owner: Owner) -> bool:
         """Return whether it is unknown if the replacements of a workload's pods get nodes."""
         restarts = (restart for workload, restart in self._restarts if workload == owner)

@@ -197,6 +197,13 @@ class NextRuns(Record, dict=True):
                 failing[ObjectName.of(run.cron_job)] = run
         return failing
 
+    def fails_without_change(self, name: ObjectName) -> bool:
+        """Return whether the next run of a CronJob would have failed before the change."""
+        stored = self.before.get(CronJob, name.key)
+        if stored is None or stored.spec.suspend:
+            return False
+        return next_run_in(self._world_before_change, self.control_plane, stored).fails
+
     @property
     def refused_anyway(self) -> list[ObjectName]:
         """The written CronJobs whose next Job a quota refuses, with or without the change."""
