@@ -38,7 +38,7 @@ def worst_by_workload(results: Sequence[SimulatedCase]) -> tuple[FragileWorkload
     # In both keys, a lower value is worse. The `domain` of a node is "", so it sorts first.
     def harm_key(entry: FragileWorkload) -> tuple[object, ...]:
         remaining_pods = entry.risk.effect.after.min if entry.risk.effect else 0
-        return entry.fragility.rank, entry.domain, remaining_pods
+        return entry.fragility.rank, entry.domain, remaining_pods, entry.returns_with_node
 
     def display_key(entry: FragileWorkload) -> tuple[object, ...]:
         down_seconds = entry.risk.effect.down_seconds if entry.risk.effect else 0
@@ -74,7 +74,7 @@ def summarize_drains(
     `flags` are those that the kubectl command lacks, such as --ignore-daemonsets.
     """
     blocking = [entry for entry in workloads if entry.fragility is Fragility.BLOCKS]
-    harm = _describe_harm(workloads)
+    harm = _describe_harm(workloads, _stays_down_after_drain(workloads))
     blocked_nodes = {name for entry in blocking for name in entry.cases}
     if blocked_nodes:
         # All pods for which kubectl lacks the same flag are one reason.
@@ -120,8 +120,21 @@ def _blocks_or_harms(workloads: Sequence[FragileWorkload]) -> bool:
     )
 
 
-def _describe_harm(workloads: Sequence[FragileWorkload]) -> str:
-    """Return words such as "take 2 workloads down for good"; empty if there is no serious harm."""
+def _stays_down_after_drain(workloads: Sequence[FragileWorkload]) -> str:
+    """Return the words for the workloads that stay down. A drained node usually comes back."""
+    down = (entry for entry in workloads if entry.fragility is Fragility.STAYS_DOWN)
+    if all(entry.returns_with_node for entry in down):
+        return "take {} down until the node is uncordoned"
+    return "leave {} with no Ready pod"
+
+
+def _describe_harm(
+    workloads: Sequence[FragileWorkload], stays_down: str = "take {} down for good"
+) -> str:
+    """Return words such as "take 2 workloads down for good"; empty if there is no serious harm.
+
+    `stays_down` has the words for the workloads that end with no Ready pod.
+    """
     # An entry without a workload is about the control plane.
     if any(
         entry.fragility is Fragility.STAYS_DOWN and not entry.risk.workload for entry in workloads
@@ -129,7 +142,7 @@ def _describe_harm(workloads: Sequence[FragileWorkload]) -> str:
         return "stop the control plane"
     counts = Counter(entry.fragility for entry in workloads)
     harms = (
-        ("take {} down for good", counts[Fragility.STAYS_DOWN]),
+        (stays_down, counts[Fragility.STAYS_DOWN]),
         ("leave {} short of pods", counts[Fragility.NO_MAJORITY] + counts[Fragility.STAYS_SHORT]),
         ("take {} down for a time", counts[Fragility.GOES_DOWN] + counts[Fragility.SINGLE_REPLICA]),
     )

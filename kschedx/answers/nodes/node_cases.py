@@ -12,6 +12,7 @@ import re
 from collections.abc import Iterator, Sequence
 from typing import Final
 
+from kschedx.advice.remedies.repair_failed_nodes import recovers_after_uncordon
 from kschedx.advice.searches.risk import first_fix
 from kschedx.answers.nodes.failure import outcome_of_failure
 from kschedx.answers.question.limited import work_limit_for
@@ -133,8 +134,15 @@ class Case(Record):
         for risk in relevant_risks:
             fragility = fragility_of(risk, stage.worst_run.world)
             if has_all_budgets or fragility is Fragility.BLOCKS:
+                returns = fragility is Fragility.STAYS_DOWN and self._returns_with_node(risk, stage)
                 for named_risk in _split_by_refused_pod(risk, stage):
-                    yield FragileWorkload(fragility, named_risk, (self.name,), self.domain), risk
+                    entry = FragileWorkload(fragility, named_risk, (self.name,), self.domain)
+                    yield replace(entry, returns_with_node=returns), risk
+
+    def _returns_with_node(self, risk: Risk, stage: ChangeResult) -> bool:
+        if risk.effect is None or not isinstance(self.scenario, Maintenance):
+            return False
+        return recovers_after_uncordon(risk.effect.owner, self.nodes, stage.worst_run)
 
     def harmless_report(self, effects: tuple[Effect, ...], assessment: Assessment) -> NodeCase:
         """Return the report for a case in which every workload gets its pods back."""

@@ -189,6 +189,8 @@ class FragileWorkload(Record):
     """What the names in `cases` stand for, such as "zone"; empty if they are nodes."""
     option: Fix | None = None
     """The first fix. It is null if there is none, and for all but the worst workloads."""
+    returns_with_node: Hidden[bool] = False
+    """Whether the workload is down after a drain, and a simulated uncordon brings it back."""
 
 
 class NodeCaseList(WhatIfReport, kw_only=True):
