@@ -283,7 +283,7 @@ _CLAIMS = {
 def contradictions(report: Json, screen: str) -> list[str]:
     """Return what a card says above its fixes of Ready pods, and the report's effects deny."""
     head = screen.split("\nWhat to do")[0]
-    text = re.sub(r"even with a fix, .*", "", flat(head))
+    text = re.sub(r"if you only unblock the drain, .*", "", flat(head))
     found = [each.name for each in _wrong_lines(report, head)]
     for effect in report.get("effects", ()):
         name = rf"(?<![\w/-])(?:{effect['workload']['namespace']}/)?{effect['workload']['name']}"

@@ -1,7 +1,9 @@
 """The fixes of a drain that gets stuck have no needless step, and explain a long duration."""
 
+import pytest
+
 from kschedx.answers.nodes.drain import DrainPlan, simulate_drain
-from tests.advice.cards import tried
+from tests.advice.cards import asked, tried
 from tests.replay.simulate.clusters import (
     budget,
     choice,
@@ -65,3 +67,15 @@ def test_drain_that_no_budget_blocks_gets_no_fix():
     web = [*deployment("web", "1", "n1", "n2"), budget("web", "web", minAvailable=1)]
 
     assert tried([node("n1"), node("n2"), *web], "kubectl drain n1").fixes == []
+
+
+@pytest.mark.parametrize(("drained", "is_split"), [("n1 n2", False), ("n1 n2 n3", True)])
+def test_nodes_are_taken_in_turn_if_the_unblocked_drain_leaves_pods_no_node(drained, is_split):
+    nodes = [node(name, labels={"old": str(name in drained)}) for name in ("n1", "n2", "n3")]
+    items = [*nodes, *deployment("web", "1", "n1"), budget("web", "web", minAvailable=1)]
+
+    card = asked(items, "simulate-drain", "-l", "old=True")
+
+    assert card.shown[0].is_complete
+    assert {"one node at a time" in fix.action for fix in card.shown} == {is_split}
+    assert not any("ends with no Ready pod" in fix.text for fix in card.shown)

@@ -191,7 +191,7 @@ def test_harm_on_the_nodes_beyond_the_blocker_is_marked(place: str, is_later: bo
     got = answer([pool("aaa"), *strict, deployment("single", "1", place)], UPGRADE)
 
     assert (got.screen.table.get("default/single") == "1 0 1 down for about 10s") != is_later
-    assert got.has("Harm", "even with a fix", "default/single") == is_later
+    assert got.has("Harm", "if you only unblock the drain", "default/single") == is_later
 
 
 def test_preempted_pod_that_the_drain_itself_has_moved_is_named() -> None:

@@ -13,6 +13,7 @@ from itertools import islice
 from typing import Final, cast
 
 from kschedx.advice.edits.added_nodes import AddNode
+from kschedx.advice.edits.drains import OneNodeAtATime
 from kschedx.advice.edits.edit import Edits
 from kschedx.advice.fix import Fix
 from kschedx.advice.remedies.drains.manual import last_resort_fixes, with_advice_on_budget
@@ -30,6 +31,7 @@ from kschedx.advice.trials.search import ProposedEdits
 from kschedx.base.record import Record, field, replace
 from kschedx.changes.scenarios.drain.kubectl import NEEDED_OPTION, UnevictedPod
 from kschedx.changes.scenarios.drain.maintenance import SimulatedMaintenance
+from kschedx.changes.scenarios.drain.node_replacement import NodeReplacement
 from kschedx.changes.scenarios.drain.variants import stays_despite_room, with_quick_stops
 from kschedx.changes.verdicts.risk import RiskCode
 
@@ -162,8 +164,9 @@ class _FixBuilder(Record):
                 flawless.append(candidate)
         return flawless
 
-    def _complete(self, proposed: DrainEdits) -> Iterator[ProposedEdits]:
+    def _complete(self, start: DrainEdits) -> Iterator[ProposedEdits]:
         """Add edits until no pod blocks the drain, and yield the result; nothing if that fails."""
+        proposed = start
         simulated = self.stuck
         # What the budgets need only shows once kubectl has its flags, which takes one round.
         lacks_flag = simulated.blocked_pods[0].block_reason in NEEDED_OPTION
@@ -180,8 +183,29 @@ class _FixBuilder(Record):
             if not _is_stuck(simulated):
                 # Without its preferred remedy, a proposal only repeats the first one.
                 if proposed.used_preferred or proposed.preferred == self.remedies[0]:
-                    yield self._with_another_node(proposed, simulated) or candidate
+                    with_another_node = self._with_another_node(proposed, simulated)
+                    yield with_another_node or candidate
+                    if simulated.left_pending and not with_another_node:
+                        yield from self._complete_node_by_node(start)
                 return
+
+    def _complete_node_by_node(self, start: DrainEdits) -> Iterator[ProposedEdits]:
+        """Complete the proposal `start` again, for a drain that takes its nodes in turn.
+
+        Edits that let all nodes be drained at once may leave the evicted pods no node.
+        """
+        if start.plan.replacement is not None or len(start.plan.nodes) == 1:
+            return
+        edit = OneNodeAtATime()
+        step = edit.linked_step(self.stuck.blocked_pods[0].pod.pod, start.plan.cluster)
+        in_turn = start.with_edit(edit, replace(start.plan, replacement=NodeReplacement()), step)
+        if not in_turn.is_allowed:
+            return
+        candidate, simulated = self._simulate(in_turn)
+        if _is_stuck(simulated):
+            yield from replace(self, stuck=simulated)._complete(in_turn)
+        else:
+            yield candidate
 
     def _with_another_node(
         self, proposed: DrainEdits, simulated: SimulatedMaintenance

@@ -343,7 +343,9 @@ class DrainSummarizer(Record, dict=True):
         while_stuck = self.run.end_state.effects
         later_effects = (effect for effect in self.end_state.effects if effect not in while_stuck)
         effects_once_unblocked = effects_worse_than(later_effects, self.effects)
-        yield from loss_rows(effects_once_unblocked, self._naming, "even with a fix, ")
+        yield from loss_rows(
+            effects_once_unblocked, self._naming, "if you only unblock the drain, "
+        )
 
         # In a plain drain, the user has accepted the loss of data with a flag of kubectl.
         is_accepted = self.simulated.maintenance.replacement is None
