@@ -7,6 +7,8 @@ import subprocess
 
 import pytest
 
+from kschedx.model.api.release import parse_release
+from kschedx.model.api.workloads.statefulset import StatefulSet
 from kschedx.model.cluster.wording.printed_commands import replace_command
 from tests.advice.cards import answer_of, asked, output_of, why
 from tests.advice.objects import (
@@ -17,6 +19,7 @@ from tests.advice.objects import (
     quota,
     storage_class,
 )
+from tests.loading import snapshot_from_objects
 from tests.replay.simulate.clusters import deployment, node, pod, stateful_set
 
 NODE = node("n1", "2")
@@ -248,15 +251,34 @@ def test_old_class_annotation_is_removed_from_the_claim_template():
     assert verdict_of(items, script) != "refused"
 
 
-@pytest.mark.parametrize("rolling", [{}, {"rollingUpdate": {"partition": 0}}])
-def test_partition_is_set_before_a_deletion_if_the_strategy_has_only_its_type(rolling):
+@pytest.mark.parametrize(
+    ("rolling", "current_replicas", "is_needed"),
+    [({}, 3, True), ({}, 2, False), ({"rollingUpdate": {"partition": 0}}, 3, False)],
+)
+def test_partition_is_set_before_a_deletion_if_the_old_revision_may_come_back(
+    rolling, current_replicas, is_needed
+):
     strategy = {"updateStrategy": {"type": "RollingUpdate", **rolling}}
-    items = [NODE, *stateful_set("db", "700m", "n1", "n1", "", workload_spec=strategy)]
+    db = stateful_set("db", "700m", "n1", "n1", "", workload_spec=strategy)
+    db[0]["status"]["currentReplicas"] = current_replicas
+    if current_replicas == 2:
+        db[0]["status"]["updateRevision"] = "db-new"
+        db[-1]["metadata"]["labels"]["controller-revision-hash"] = "db-new"
 
-    before_deletion, deletion, _ = script_of(items, "sts/db").partition("kubectl delete pod")
+    before_deletion, deletion, _ = script_of([NODE, *db], "sts/db").partition("kubectl delete pod")
 
     assert deletion
-    assert ('"partition":0' in before_deletion) is not bool(rolling)
+    assert ('"partition":0' in before_deletion) is is_needed
+
+
+@pytest.mark.parametrize(("wanted", "may_be_old"), [("db-old", False), ("db-1", True), ("", True)])
+def test_rollback_to_the_current_revision_needs_no_partition(wanted, may_be_old):
+    strategy = {"updateStrategy": {"type": "RollingUpdate"}}
+    db = stateful_set("db", "1", "", "n1", "n1", workload_spec=strategy)[0]
+    db["status"]["currentReplicas"] = 2
+    (item,) = snapshot_from_objects([db], parse_release("1.34")).all(StatefulSet).values()
+
+    assert item.may_recreate_old_revision(0, wanted) is may_be_old
 
 
 def test_adopted_pods_need_a_restart_for_a_new_service_name():

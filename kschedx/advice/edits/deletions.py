@@ -7,16 +7,23 @@ An edit is one change within a fix (see `edit.py`). Its `apply...` methods make 
 `message` and `describe` put it in words, and `step` gives the user the command for it.
 """
 
-from typing import ClassVar
+from typing import ClassVar, Final
 
 from kschedx.advice.edits.edit import Cost, Edit, FixScope, Step
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
 from kschedx.base.words import inflect, noun_and_names
+from kschedx.model.api.numbers import parse_integer
 from kschedx.model.api.pod import Pod
+from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.views.cluster_view import ClusterView
 from kschedx.model.cluster.wording.printed_commands import delete_command, patch_command
 from kschedx.model.cluster.workloads.ownership import pods_in_namespace, template_owner
+from kschedx.rows.row import Label, Row
+
+_PARTITION_NOTE: Final = Row(
+    Label.NOTE, "without partition 0, a deleted pod may come back with the old template"
+)
 
 
 class DeletePods(Edit):
@@ -126,6 +133,8 @@ class RecreatePods(Edit):
     is_auxiliary: ClassVar[bool] = True
     pods: tuple[str, ...]
     """The pods to delete, as "namespace/name"."""
+    restored_revision: str = ""
+    """The revision to which the fix has rolled their workload back; empty if it has not."""
 
     @property
     def message(self) -> str:
@@ -145,9 +154,17 @@ class RecreatePods(Edit):
         step = Step(self.code, self.message, command=command, deleted_pods=self.pods)
         workload = template_owner(pod, cluster.snapshot)
         # An operator would take a patch of its workload back.
-        if workload and workload.may_recreate_old_revision and not workload.metadata.controller:
+        if workload and not workload.metadata.controller and self._may_get_old_revision(workload):
             patch = {"spec": {"updateStrategy": {"rollingUpdate": {"partition": 0}}}}
             kind = workload.strategy_resource or workload.kind
             set_partition = patch_command(kind, workload.namespace, workload.name, patch)
-            return replace(step, prerequisite=set_partition)
+            return replace(step, prerequisite=set_partition, hints=(_PARTITION_NOTE,))
         return step
+
+    def _may_get_old_revision(self, workload: Workload) -> bool:
+        suffixes = (key.rpartition("-")[2] for key in self.pods)
+        return any(
+            workload.may_recreate_old_revision(parse_integer(suffix), self.restored_revision)
+            for suffix in suffixes
+            if suffix.isdecimal()
+        )

@@ -75,7 +75,8 @@ def rollback_fix(
 def rollback_edits(undo: UndoRollout, pod: Pod, workload: Workload, snapshot: Snapshot) -> Edits:
     """Return the rollback, and the deletion of `pod` if its controller would not replace it."""
     if not workload.replaces_waiting_pods and pod.key in snapshot.all(Pod):
-        return undo, RecreatePods((pod.key,))
+        restored = undo.template.metadata.facts.restored_revision
+        return undo, RecreatePods((pod.key,), restored.name if restored else "")
     return (undo,)
 
 

@@ -132,12 +132,17 @@ class StatefulSet(Scalable, Rollable, frozen=True, kw_only=True):
     def service_name(self) -> str:
         return self.spec.service_name
 
-    @property
-    def may_recreate_old_revision(self) -> bool:
+    def may_recreate_old_revision(self, ordinal: int, wanted_revision: str) -> bool:
         # Without `rollingUpdate`, an ordinal below status.currentReplicas gets the old revision,
         # and that status may still count the deleted pod. Upstream: newVersionedStatefulSetPod.
         strategy = self.spec.update_strategy
-        return strategy.type == ROLLING_UPDATE and strategy.rolling_update is None
+        if strategy.type != ROLLING_UPDATE or strategy.rolling_update is not None:
+            return False
+        status = self.status
+        if not status.current_revision:
+            return True  # the input does not show which pods are old
+        is_counted = ordinal < self.first_ordinal + status.current_replicas
+        return is_counted and wanted_revision != status.current_revision
 
     def max_unavailable_of(self, pods: int) -> int:
         """Return how many pods may be unavailable in a rolling update, out of `pods` in total.

@@ -201,9 +201,11 @@ class Workload(PodOwner, frozen=True, kw_only=True):
         """The Service under which the pods have DNS names of their own; empty if there is none."""
         return ""
 
-    @property
-    def may_recreate_old_revision(self) -> bool:
-        """Whether chance decides if a deleted pod comes back with the old or the new template."""
+    def may_recreate_old_revision(self, ordinal: int, wanted_revision: str) -> bool:
+        """Return whether the deleted pod with this ordinal may come back with an old template.
+
+        `wanted_revision` is the revision that a rollback restores; empty for any other template.
+        """
         return False
 
     def allowing_recreation(self) -> Self:
