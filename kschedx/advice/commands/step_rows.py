@@ -87,7 +87,7 @@ def _follow_up_rows(step: Step, scope: FixScope) -> Iterator[Row]:
     if step.changes_claim_template:
         yield Row(Label.NOTE, _claim_template_note(step))
     elif target.kind in _JOB_KINDS and _target_exists(step, scope):
-        if harm := _job_harm(step, target, name):
+        if harm := _job_harm(step, target, name, scope):
             yield Row(Label.HARM, harm)
     elif step.command or step.patch or step.deployed_by or step.scaled_by:
         return  # The command, a diff or another row already says how to make the change.
@@ -112,12 +112,14 @@ def _claim_template_note(step: Step) -> str:
     )
 
 
-def _job_harm(step: Step, target: ObjectIdentity, name: str) -> str:
+def _job_harm(step: Step, target: ObjectIdentity, name: str, scope: FixScope) -> str:
     """Return the cost of changing a Job or a CronJob; empty if the Job is patched in place.
 
     Most fields of an existing Job are immutable, but a few are not, such as backoffLimit.
     """
     if pod_owner_kind(target.kind).runs_on_schedule:
+        if scope.pod.metadata.controller and scope.pod.metadata.controller.kind == target.kind:
+            return ""  # the pod stands for the next run, since a real one belongs to a Job
         return "its waiting Jobs must be deleted and a run started, as only new Jobs get the change"
     if step.only_patches:
         return ""

@@ -216,7 +216,11 @@ class RefusalSolver(Solver[_RefusalEdits]):
 
     def _simulate(self, edits: Edits) -> SimulatedEdits:
         assert self._goal is not None
-        return self._goal.simulate(ProposedEdits(edits, owner=Owner.of(self._workload)))
+        goal = self._goal
+        # The next Job of a CronJob is made up, so the CronJob gets its edits.
+        is_next_run = goal.cron_job(goal.owner) and goal.workload_after() == self._workload
+        owner = goal.owner if is_next_run else Owner.of(self._workload)
+        return goal.simulate(ProposedEdits(edits, owner=owner))
 
     def scope(self, *, is_new_pod: bool) -> FixScope:
         cluster = self._cluster_with_workload

@@ -55,7 +55,7 @@ def edit_change(
             continue
         elif cron_job := goal.cron_job(edited_owner):
             # A CronJob has no rollout: its next Job gets the new template.
-            snapshot = snapshot.with_objects([cron_job.with_template(amend(workload).template)])
+            snapshot = snapshot.with_objects([cron_job.with_next_run(amend(workload))])
         else:
             to_roll_out.append(amend(workload))
     scenario = replace(scenario, snapshot=snapshot)

@@ -178,3 +178,8 @@ class CronJob(PodOwner, frozen=True, kw_only=True):
         """Return a Job that stands for the next run. No cluster has a Job of that name."""
         metadata = replace(self.metadata, name=self.name + NEXT_RUN_SUFFIX)
         return Job(metadata=metadata, spec=self.spec.job_template.spec)
+
+    def with_next_run(self, job: Workload) -> Self:
+        """Return the CronJob with the template of an edited `next_run`, and the facts about it."""
+        metadata = replace(self.metadata, facts=job.metadata.facts)
+        return replace(self.with_template(job.template), metadata=metadata)
