@@ -26,6 +26,7 @@ from kschedx.advice.remedies.manifest_steps import manual_fixes_for_origin
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.advice.searches.change_fixes import ChangeFixes
 from kschedx.advice.searches.corrected import SearchWithCorrections
+from kschedx.advice.searches.late_namespace import fixes_for_late_namespaces
 from kschedx.advice.searches.origin import search_for_author
 from kschedx.advice.searches.origin_cache import OriginCache
 from kschedx.advice.searches.risk import ChangeSearch
@@ -159,7 +160,8 @@ def _with_workarounds(corrected: CorrectionResult, run: SimulatedScript) -> Corr
     """
     if corrected.corrects_typo:
         return corrected
-    workarounds = (replace(fix, keeps_change_intent=True) for fix in _workarounds(run))
+    fixes = *fixes_for_late_namespaces(run), *_workarounds(run)
+    workarounds = (replace(fix, keeps_change_intent=True) for fix in fixes)
     return replace(corrected, mistake_fixes=(*workarounds, *corrected.mistake_fixes))
 
 

@@ -8,6 +8,7 @@ from enum import Enum, auto
 
 from kschedx.base.errors import KschedxError
 from kschedx.base.record import Record
+from kschedx.model.cluster.wording.references import ObjectName
 
 
 class Objection(Enum):
@@ -81,3 +82,8 @@ class RefusedError(KschedxError):
 
 class NoNamespaceError(RefusedError):
     """Error for a new object whose namespace is known not to exist."""
+
+    def __init__(self, name: ObjectName) -> None:
+        problem = f"no Namespace {name.namespace} for {name}"
+        super().__init__(problem, code="no-such-object", subject=Objection.NO_NAMESPACE.of(name))
+        self.namespace = name.namespace

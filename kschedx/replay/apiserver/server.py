@@ -144,11 +144,7 @@ class Server:
         # If the input has no Namespace objects at all, it is not known which ones exist.
         is_known = self.initial.all(Namespace) and self.initial.covers(name.namespace)
         if name.namespace and is_known and not self.snapshot.get(Namespace, name.namespace):
-            raise NoNamespaceError(
-                f"no Namespace {name.namespace} for {name}",
-                code="no-such-object",
-                subject=Objection.NO_NAMESPACE.of(name),
-            )
+            raise NoNamespaceError(name)
 
     def send(
         self, named: RequestedObject, method: WriteMethod, last: Value | None = None
