@@ -34,6 +34,7 @@ from kschedx.changes.detection.card import card_rows_with_grace_periods
 from kschedx.changes.detection.if_harmless import answer_outlook
 from kschedx.changes.detection.result import AssessmentOptions, ChangeResult
 from kschedx.changes.detection.single_rollout import rollout_cause, rollout_effects
+from kschedx.changes.scenarios.pods import is_held_by_finalizer
 from kschedx.changes.scenarios.rollout.analysis import RolloutAnalysis
 from kschedx.changes.scenarios.rollout.assumptions import (
     assumption_on_grace_period,
@@ -343,6 +344,11 @@ def _runs_with_fixes(analysis: RolloutAnalysis, fixes: ChangeFixes) -> tuple[Rol
 
 def _check_without_fix(analysis: RolloutAnalysis, fixes: ChangeFixes) -> tuple[Row, ...]:
     """Return the rows with a command that lets the user investigate, if there is no fix."""
+    stuck = analysis.worst_run.stuck_pod
+    if stuck and is_held_by_finalizer(analysis.worst_run.world, stuck):
+        finalizer = stuck.pod.blocking_finalizers[0]
+        look_for = f"the controller that removes {finalizer}, and whether it runs"
+        return fixes.with_check_if_empty(checks.get("pods", "-A", look_for=look_for)).check
     get_arguments = ("pods", "-n", analysis.worst_run.item.namespace, "-o", "wide")
     check = checks.get(
         *get_arguments, look_for="the nodes of the old pods, and any that is not Ready"

@@ -58,11 +58,21 @@ def why_not_removed(world: World, live: LivePod) -> str:
     The caller puts the pod's name in front, to get a sentence such as "db-0 is deleted, but the
     kubelet of n1 does not respond".
     """
-    if live.node in world.initial.dead_nodes or live.node in world.failed_nodes:
+    if _is_on_dead_node(world, live):
         return f"is deleted, but {world.initial.why_node_is_dead(live.node)}"
     if finalizers := live.pod.blocking_finalizers:
         return f"is deleted, but held by the finalizer {join_few_names(finalizers)}"
     return "is deleted, but has not stopped long after its grace period"
+
+
+def is_held_by_finalizer(world: World, live: LivePod) -> bool:
+    """Return whether a finalizer is what `why_not_removed` blames for this pod."""
+    is_held = live.terminating and bool(live.pod.blocking_finalizers)
+    return is_held and not _is_on_dead_node(world, live)
+
+
+def _is_on_dead_node(world: World, live: LivePod) -> bool:
+    return live.node in world.initial.dead_nodes or live.node in world.failed_nodes
 
 
 def describe_unready_pod(live: LivePod, world: World) -> str:

@@ -329,6 +329,14 @@ class SimulatedRollout(Record, dict=True):
         return tuple(live for live in self.pods if live.terminating or not self._is_available(live))
 
     @property
+    def _held_pods(self) -> tuple[LivePod, ...]:
+        """The deleted pods that have stopped, but whose finalizers keep their names in use."""
+        if not self.item.has_ordinals or len(self.pods) >= self.desired_count:
+            return ()
+        pods = self.world.store.pods_of_workload(self.owner)
+        return tuple(live for live in pods if live.terminating and live.pod.blocking_finalizers)
+
+    @property
     def stuck_pod(self) -> LivePod | None:
         """The pod that the rollout waits for; None if all pods are available.
 
@@ -336,7 +344,8 @@ class SimulatedRollout(Record, dict=True):
         terminating and old pods come last, since a rolling update does not wait for them.
         """
         if not self.item.uses_replica_sets:
-            return min(self.unavailable_pods, key=lambda live: bool(live.node), default=None)
+            awaited = self.unavailable_pods or self._held_pods
+            return min(awaited, key=lambda live: bool(live.node), default=None)
         old_keys = {live.key for live in self.old_pods}
         return min(
             self.unavailable_pods,

@@ -13,6 +13,7 @@ from typing import Final
 
 from kschedx.base.record import replace
 from kschedx.base.words import inflect, join_few_names, join_names
+from kschedx.changes.scenarios.pods import is_held_by_finalizer
 from kschedx.changes.scenarios.rollout.change import restarts
 from kschedx.changes.scenarios.rollout.report import RolloutOutcome
 from kschedx.diagnosis.evidence import evidence_without_autoscaler
@@ -152,7 +153,12 @@ def _assumptions_on_pods(simulated: SimulatedRollout) -> Iterator[str]:
             verb = inflect(len(unready), "is", "are")
             yield f"its pods become Ready, although {join_few_names(unready)} {verb} not Ready now"
         return
-    if unstopped := [live.key for live in simulated.blocking_stuck_pods()]:
+    stuck_pods = list(simulated.blocking_stuck_pods())
+    awaited = filter(None, (*stuck_pods, simulated.stuck_pod))
+    held = dict.fromkeys(live.key for live in awaited if is_held_by_finalizer(world, live))
+    if held:
+        yield f"nothing removes the finalizer of {join_few_names(list(held))}"
+    if unstopped := [live.key for live in stuck_pods if live.key not in held]:
         yield f"{join_few_names(unstopped)} never {inflect(len(unstopped), 'stops', 'stop')}"
     failing_at_start = world.initial.unready_pods.failing
     still_failing = [

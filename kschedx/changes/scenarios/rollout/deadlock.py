@@ -138,7 +138,7 @@ class DeadlockCause(Record, dict=True):
         world = self.rollout.world
         name = self._names.name_own_pod(live)
         if live.terminating:
-            return Summary(f"{name} {why_not_removed(world, live)}")
+            return Summary(f"{name} stays Terminating: it {why_not_removed(world, live)}")
         if obstacle := world.cannot_start.get(live.uid):
             return Summary(obstacle.clause, symptom=f"{name} {obstacle.verb_phrase}")
         if volumes := self.rollout.blocking_volumes(live):

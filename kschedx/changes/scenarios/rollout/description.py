@@ -13,6 +13,7 @@ from typing import Final
 from kschedx.base.record import replace
 from kschedx.base.words import format_count, inflect, join_names
 from kschedx.changes.scenarios.missing_pods import too_little_room_clause
+from kschedx.changes.scenarios.pods import why_not_removed
 from kschedx.changes.scenarios.rollout.report import (
     Competitor,
     RolloutOutcome,
@@ -334,7 +335,7 @@ class _Description:
         if not live.node:
             return f"stays Pending, {why_pending(self.world, live)}"
         if live.terminating:
-            return f"is never removed: {self.world.initial.why_node_is_dead(live.node)}"
+            return why_not_removed(self.world, live)
         if obstacle := self.world.cannot_start.get(live.uid):
             node = shown_node(live.node, self.world.snapshot)
             return f"{obstacle.verb_phrase} on {node}: {obstacle.clause}"

@@ -134,6 +134,12 @@ def idle_seconds(item: Object, pods: Iterable[Pod], cluster: ClusterView) -> int
 
 def why_not_replaced(item: Object, pods: Sequence[Pod], snapshot: Snapshot) -> str:
     """Return a clause on why a workload lacks pods, although the API server refuses none."""
+    # The successor of a numbered pod needs its name, which stays in use after the pod has stopped.
+    if isinstance(item, Workload) and item.has_ordinals:
+        held = (pod for pod in pods if pod.terminating and pod.blocking_finalizers)
+        if pod := next(held, None):
+            finalizers = join_few_names(pod.blocking_finalizers)
+            return f"{pod.name} is deleted, but held by the finalizer {finalizers}"
     if names := [pod.name for pod in pods if pod.terminating and not pod.terminal]:
         return f"{join_few_names(names)} {inflect(len(names), 'has', 'have')} not stopped yet"
     is_job = isinstance(item, PodOwner) and item.runs_to_completion
