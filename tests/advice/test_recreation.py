@@ -276,7 +276,11 @@ def test_rollback_to_the_current_revision_needs_no_partition(wanted, may_be_old)
     strategy = {"updateStrategy": {"type": "RollingUpdate"}}
     db = stateful_set("db", "1", "", "n1", "n1", workload_spec=strategy)[0]
     db["status"]["currentReplicas"] = 2
-    (item,) = snapshot_from_objects([db], parse_release("1.34")).all(StatefulSet).values()
+    (item,) = (
+        snapshot_from_objects([json.dumps(db).encode()], parse_release("1.34"))
+        .all(StatefulSet)
+        .values()
+    )
 
     assert item.may_recreate_old_revision(0, wanted) is may_be_old
 
