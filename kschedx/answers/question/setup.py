@@ -28,7 +28,7 @@ from kschedx.replay.autoscalers.autoscaler import AutoscalerSettings
 from kschedx.replay.autoscalers.factory import Autoscaling, autoscaling_of
 from kschedx.replay.engine.scheduler import Ability, Scheduler
 from kschedx.replay.schedulers.choice import SchedulerChoice
-from kschedx.replay.schedulers.factory import engine_of, make_schedulers, release_of
+from kschedx.replay.schedulers.factory import main_engine_of, make_schedulers, release_of
 from kschedx.replay.schedulers.kube.configuration import DEFAULT_SCHEDULER, KubeBasedName
 from kschedx.replay.simulate.effect import Effect
 from kschedx.rows.effects import loss_clause
@@ -108,6 +108,11 @@ class Setup(Record):
         If --with or --without has already cost a workload pods, a note says that too.
         """
         rows = [*(Row(Label.UNSURE, text) for text in snapshot.warnings), *self.version_rows]
+        if self.request.engine in self.other_schedulers:
+            # The user may think that all pods were tested with the chosen scheduler.
+            name = self.request.engine
+            text = f"--scheduler {name} applies only to pods whose schedulerName is {name}"
+            rows.append(Row(Label.NOTE, text))
         if self.what_if_effects and (loss := loss_clause(self.what_if_effects)):
             rows.append(Row(Label.NOTE, f"even before that, with your changes, {loss}"))
         return tuple(rows)
@@ -143,7 +148,7 @@ def set_up(
     `stated` is the Kubernetes version that the snapshot records. Raises KschedxError if the chosen
     scheduler engine, version, feature gate or configuration cannot be used.
     """
-    engine = engine_of(request)
+    engine = main_engine_of(request)
     release = release_of(request, stated)
     scheduler, others = make_schedulers(request, release)
     return Setup(

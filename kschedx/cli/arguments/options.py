@@ -241,6 +241,7 @@ class Sources(NamedTuple):
             "--scheduler",
             metavar="NAME",
             help="The scheduler to replay: kube, volcano, or legacy for kube-scheduler 1.11. "
+            "Volcano places only the pods that name it. "
             "Default: the one that the pod's schedulerName selects.",
         ),
     ] = None

@@ -1,8 +1,9 @@
 """Create the scheduler models for a cluster. No other module creates schedulers.
 
 An "engine" is a kind of scheduler that kschedx can model: kube-scheduler, its old version 1.11, or
-Volcano. If the user chooses an engine, only that one is created. Otherwise kube-scheduler is the
-default, and Volcano serves the pods whose `schedulerName` is "volcano".
+Volcano. kube-scheduler is the default, and Volcano serves the pods whose `schedulerName` is
+"volcano". If the user chooses an engine, only that one is created, unless it needs the default one
+beside it.
 """
 
 from collections.abc import Callable, Iterator, Mapping
@@ -25,10 +26,12 @@ class Engine(Record):
     scheduler_names: frozenset[str] = frozenset()
     """The `schedulerName` values, such as "volcano", with which a pod asks for this scheduler.
 
-    The names are ignored if the user has chosen a scheduler engine explicitly.
+    The names are ignored if the user has chosen an engine that is replayed alone.
     """
     follows_cluster: bool = True
     """Whether the scheduler has the same version as the cluster."""
+    is_additional: bool = False
+    """Whether the default scheduler keeps the other pods, even if the user chooses this engine."""
 
 
 def _make_kube_scheduler(release: Release, choice: SchedulerChoice) -> Scheduler:
@@ -70,7 +73,9 @@ DEFAULT_ENGINE: Final = "kube"
 ENGINES: Final[dict[str, Engine]] = {
     DEFAULT_ENGINE: Engine(_make_kube_scheduler),
     "legacy": Engine(_make_legacy_scheduler, follows_cluster=False),
-    VOLCANO: Engine(_make_volcano_scheduler, frozenset((VOLCANO,)), follows_cluster=False),
+    VOLCANO: Engine(
+        _make_volcano_scheduler, frozenset((VOLCANO,)), follows_cluster=False, is_additional=True
+    ),
 }
 
 
@@ -78,10 +83,12 @@ def _choice_for_engine(engine_name: str, choice: SchedulerChoice) -> SchedulerCh
     """Return the user's scheduler settings, adjusted for the scheduler engine `engine_name`.
 
     A configuration meant for a different engine is removed. For example, a Volcano configuration is
-    not passed to kube-scheduler.
+    not passed to kube-scheduler. If the user has chosen an engine, it is meant for that one.
     """
     if choice.configuration is None:
         return choice
+    if choice.engine is not None:
+        return choice if choice.engine == engine_name else replace(choice, configuration=None)
     from kschedx.replay.schedulers.volcano.configuration import is_configuration
 
     is_for_volcano = is_configuration(choice.configuration)
@@ -143,18 +150,19 @@ def make_schedulers(
 
     Raises KschedxError for a configuration that cannot be used.
     """
-    if choice.engine is not None:
-        return engine_of(choice).make(release, choice), {}
+    engine = main_engine_of(choice)
+    if choice.engine is not None and not ENGINES[choice.engine].is_additional:
+        return engine.make(release, choice), {}
     default_choice = _choice_for_engine(DEFAULT_ENGINE, choice)
     others = _OtherSchedulers(release, choice)
-    return engine_of(choice).make(release, default_choice), others
+    return engine.make(release, default_choice), others
 
 
-def engine_of(choice: SchedulerChoice) -> Engine:
-    """Return the kind of scheduler to model, such as kube-scheduler or Volcano.
+def main_engine_of(choice: SchedulerChoice) -> Engine:
+    """Return the kind of scheduler for the pods that ask for no other one.
 
-    This is the user's choice, or else the default. Raises KschedxError if the chosen name is
-    unknown.
+    This is the user's choice if it can replace the default. Raises KschedxError if the chosen name
+    is unknown.
     """
     if choice.engine is not None and choice.engine not in ENGINES:
         raise UsageError(
@@ -162,4 +170,5 @@ def engine_of(choice: SchedulerChoice) -> Engine:
             f"no scheduler {choice.engine!r}",
             hint=f"kschedx replays {', '.join(ENGINES)}",
         )
-    return ENGINES[choice.engine or DEFAULT_ENGINE]
+    engine = ENGINES[choice.engine or DEFAULT_ENGINE]
+    return ENGINES[DEFAULT_ENGINE] if engine.is_additional else engine
