@@ -13,6 +13,8 @@ from kschedx.input.files.limits import DEFAULT_MAX_BYTES
 from kschedx.input.files.load import read_files
 from kschedx.input.files.sources import Document, OnRead
 from kschedx.model.api.meta import DEFAULT_NAMESPACE, Object
+from kschedx.model.api.optional import VOLCANO_JOB
+from kschedx.model.api.pod import Pod
 from kschedx.model.api.release import Release
 from kschedx.model.api.workloads.daemonset import DaemonSet
 from kschedx.model.api.workloads.deployment import Deployment
@@ -56,9 +58,29 @@ def apply_with_without(  # noqa: PLR0913 - each is an option
             )
         removed = *snapshot.what_if_removed, (item.kind_name, item.namespace, item.name)
         snapshot = replace(snapshot.without_object(kind, key), what_if_removed=removed)
+        if kind is VOLCANO_JOB.if_loaded:
+            snapshot = _without_gang(snapshot, item)
     return replace(
         snapshot, has_what_if_changes=snapshot.has_what_if_changes or bool(with_sources or without)
     )
+
+
+def _without_gang(snapshot: Snapshot, job: Object) -> Snapshot:
+    """Return the snapshot without the PodGroup and the pods of a Volcano Job that is removed.
+
+    The garbage collector deletes them. No simulated controller does, as it would for a workload.
+    """
+    from kschedx.model.api.volcano import PodGroup
+    from kschedx.model.cluster.scheduling.pod_groups import VOLCANO_JOB_KIND
+
+    for kind in (PodGroup, Pod):
+        for key, item in list(snapshot.all(kind).items()):
+            owner = item.metadata.controller
+            if owner is None or item.namespace != job.namespace:
+                continue
+            if (owner.kind, owner.name) == (VOLCANO_JOB_KIND, job.name):
+                snapshot = snapshot.without_object(kind, key)
+    return snapshot
 
 
 def _with_added(snapshot: Snapshot, added: Snapshot) -> Snapshot:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from kschedx.cli.main import run
 from kschedx.replay.schedulers.volcano.configuration import VolcanoConfiguration
 from kschedx.replay.schedulers.volcano.scheduler import VolcanoScheduler
 from tests.conformance.volcano import cluster_of
@@ -27,3 +28,9 @@ def test_choice_among_equal_nodes_is_marked_as_random() -> None:
         cluster_of([node("n1"), node("n2"), *TWO_GANGS])
     ).depends_on_chance
     assert not scheduler.run_batch_session(cluster_of([node("n1"), *TWO_GANGS])).depends_on_chance
+
+
+def test_removing_a_job_frees_the_room_of_its_pods():
+    arguments = ["why", "vcjob/train", "-f", "example:gang", "--exit-code"]
+    assert run(arguments) == 1
+    assert run([*arguments, "--without", "vcjob/ml/embed"]) == 0
