@@ -20,7 +20,12 @@ def score(snapshot: Snapshot, target: str, namespace: str | None, setup: Setup) 
     pod = find_pod_named(snapshot, target, namespace)
     scheduler = setup.scheduler_for(pod)
     scheduler.require(Ability.SCORE)
+    if Ability.BATCH in scheduler.abilities:
+        from kschedx.answers.pending.pod_groups import require_batch_kinds
+
+        require_batch_kinds(snapshot)
     view, cluster = as_new_pod(pod, setup.view_of(snapshot, scheduler))
-    # Only the fitting nodes matter, so skip the other nodes' further reasons, and preemption.
-    attempt = scheduler.attempt(view, cluster, every_rule=False, dry_runs=False)
-    return score_report(attempt, on_node=pod.spec.node_name, version_assumed=setup.version_assumed)
+    attempt = scheduler.rank(view, cluster)
+    # Only the main scheduler has the cluster's version, which may be a guess.
+    version_assumed = setup.version_assumed and scheduler is setup.scheduler
+    return score_report(attempt, on_node=pod.spec.node_name, version_assumed=version_assumed)

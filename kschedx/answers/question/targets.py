@@ -48,6 +48,7 @@ _FETCH_COMMAND: Final = "kubectl get pods,nodes -A -o json > FILE"
 
 GROUP_KINDS: Final = (POD_GROUP, QUEUE, VOLCANO_JOB)
 """The kinds of Volcano that the `why` command explains as a whole, not pod by pod."""
+_GANG_KINDS: Final = (POD_GROUP, VOLCANO_JOB)
 _TARGET_KINDS: Final = (Pod, *WORKLOADS, *GROUP_KINDS)
 
 
@@ -219,10 +220,15 @@ def find_workload_without_pending_pod(
 def find_pod_named(snapshot: Snapshot, target: str, namespace: str | None) -> Pod:
     """Find the pod named "POD", "NAMESPACE/POD" or "pod/POD".
 
-    If the target is a workload, return its first pod that waits for a node. Raises KschedxError if
-    there is no such pod, or if the pod has ended.
+    If the target is a workload or a gang of Volcano, return its first pod that waits for a node.
+    Raises KschedxError if there is no such pod, or if the pod has ended.
     """
     pod_with_key = snapshot.get(Pod, target) if namespace is None else None
+    kind = kind_named_in_target(snapshot, target, namespace)
+    if pod_with_key is None and kind is not None and kind.type_or_deferred in _GANG_KINDS:
+        target_namespace, _, name = target.partition("/")[2].rpartition("/")
+        gang = find_object_by_name(snapshot, kind, name, target_namespace or namespace)
+        return _find_first_waiting_pod(snapshot, gang, target)
     item = pod_with_key or find_target(snapshot, target, namespace)
     if not isinstance(item, Pod):
         return _find_first_waiting_pod(snapshot, item, target)
@@ -235,9 +241,15 @@ def find_pod_named(snapshot: Snapshot, target: str, namespace: str | None) -> Po
     return item
 
 
-def _find_first_waiting_pod(snapshot: Snapshot, workload: Workload, target: str) -> Pod:
-    """Return the workload's first pod that waits for a node. Raises UsageError if it has none."""
-    pods = sorted(pods_of(snapshot, workload), key=lambda pod: (bool(pod.spec.node_name), pod.key))
+def _find_first_waiting_pod(snapshot: Snapshot, workload: Object, target: str) -> Pod:
+    """Return the first pod of a workload or gang that waits for a node, or raise UsageError."""
+    if isinstance(workload, Workload):
+        pods = list(pods_of(snapshot, workload))
+    else:
+        from kschedx.model.cluster.scheduling.pod_groups import pods_of_gang
+
+        pods = pods_of_gang(workload, snapshot)
+    pods.sort(key=lambda pod: (bool(pod.spec.node_name), pod.key))
     waiting = [pod for pod in pods if pod.pending and not pod.spec.node_name]
     if waiting:
         return waiting[0]
@@ -246,7 +258,8 @@ def _find_first_waiting_pod(snapshot: Snapshot, workload: Workload, target: str)
     else:
         command = kschedx("why", target, options=("-n", workload.namespace))
         hint = f"{command} says why it has no pods"
-    if file := added_manifest_file(workload, (), snapshot):  # The workload comes from --with.
+    if isinstance(workload, Workload) and (file := added_manifest_file(workload, (), snapshot)):
+        # The workload comes from --with.
         command = kschedx("check", file, options=("-n", workload.namespace))
         hint = f"{command} simulates its pods, and says whom they evict"
     raise UsageError("not-a-pod", f"{target} has no Pending pod", hint=hint)
@@ -382,6 +395,11 @@ def find_pod_or_workload_of_kind(
     if kind in OPERATOR_KINDS:  # The custom resource of an operator, such as a Kafka.
         hint = f"{kschedx('why', f'{kind.plural}.{kind.groups[0]}/{name}')} lists its Pending pods"
         raise UsageError("not-a-workload", f"name a pod of {kind.kind} {name}", hint=hint)
+    if kind.type_or_deferred in _GANG_KINDS:
+        options = ("-n", namespace) if namespace else ()
+        command = kschedx("why", f"{kind.plural}.{kind.groups[0]}/{name}", options=options)
+        problem = f"this question is about one pod, and not about a whole {kind.kind} of Volcano"
+        raise UsageError("not-a-workload", problem, hint=f"{command} says why its pods wait")
     if kind.type not in WORKLOADS:
         hint = f"these have: {_list_accepted_kinds(more_kinds)}, such as deploy/web"
         if kind.name in ("ClusterQueue", "LocalQueue", "Queue"):

@@ -57,6 +57,14 @@ class ScoreReport(PodReport, kw_only=True):
     """The scheduler's setting that limits the number of scored nodes."""
     rejection: tuple[ReportedCause, ...] = ()
     """The reasons why the scheduler rejects the pod before it checks any node."""
+    not_bound: tuple[ReportedCause, ...] = ()
+    """The reasons why the pod is not bound to the winner now, such as a gang that cannot start."""
+    placed_before: tuple[str, ...] = ()
+    """The Pending pods that Volcano places before this one. The scores count them."""
+    is_skipped: Hidden[bool] = False
+    """Whether a batch scheduler ends its session without checking any node for the pod."""
+    default_config_reason: str = ""
+    """Why Volcano's default configuration is assumed; empty if the real one is known."""
     unchecked_nodes: NodeNames = ()
     """The nodes for which it is unknown whether the pod fits.
 
@@ -66,15 +74,22 @@ class ScoreReport(PodReport, kw_only=True):
     @property
     def decided(self) -> bool:
         """Whether there is a winning node and the result is certain."""
-        return bool(self.winners) and not self.not_modelled
+        return bool(self.winners) and not self.not_modelled and not self.not_bound
 
     @published
     def message(self) -> str:
         """The answer in one sentence."""
-        key = self.pod.key
-        winners = join_names(self.winners, "or")
         if not self.winners:
             return self._message_without_winner()
+        if not self.not_bound:
+            return self._message_with_winner()
+        causes = "; ".join(cause.message for cause in self.not_bound)
+        return f"{self._message_with_winner()}. It is not bound now: {causes}"
+
+    def _message_with_winner(self) -> str:
+        """Return the sentence that names the best nodes."""
+        key = self.pod.key
+        winners = join_names(self.winners, "or")
         if self.not_modelled:  # plugins that kschedx does not replay could change the winner
             not_replayed = not_replayed_clause(self.not_modelled)
             return f"{key}: undecided: {winners} would win, but {not_replayed}"
@@ -99,18 +114,28 @@ class ScoreReport(PodReport, kw_only=True):
             return f"{key}: undecided: some rules could not be checked"
         if not self.node_count:
             return f"{key}: the cluster has no nodes"
+        if self.is_skipped:
+            return f"{key}: no action of the scheduler looks for a node for it"
         return f"{key} fits no node, so there is nothing to score"
 
     def paragraphs(self) -> Iterator[Paragraph]:
         """Yield the (heading, text) pairs that follow the table of scores."""
-        if self.margins:
+        if self.runner_up:
             margins = ", ".join(f"{plugin} {points:+}" for plugin, points in self.margins.items())
-            lead = sum(self.margins.values())
-            yield "Lead", f"{self.winners[0]} leads {self.runner_up} by {lead}: {margins}"
+            lead = sum(self.margins.values()) or "less than 1"  # scores can be rounded
+            comparison = f"{self.winners[0]} leads {self.runner_up} by {lead}"
+            yield "Lead", f"{comparison}: {margins}" if margins else comparison
         if self.same:
             yield "Same", f"on every node: {_format_by_plugin(self.same)}"
         if self.weights:
             yield "Weights", _format_by_plugin(self.weights)
+        yield from self._caveats()
+
+    def _caveats(self) -> Iterator[Paragraph]:
+        """Yield the paragraphs on what else decides the winner, and on what is not known."""
+        if self.placed_before:
+            pods = join_names(self.placed_before)
+            yield "Order", f"the scheduler first finds nodes for {pods}, and counts them there"
         if len(self.winners) > 1 and self.nodes:
             yield "Tie", self._describe_tie_break()
         if self.sought is not None and not self.by_nomination:
@@ -119,6 +144,8 @@ class ScoreReport(PodReport, kw_only=True):
                 f"the scheduler stops after finding {format_count(self.sought, 'node')} that fit "
                 f"and scores only those ({self.sought_by}), so another node may win",
             )
+        if self.default_config_reason:
+            yield "Assumed", f"the scheduler's default configuration: {self.default_config_reason}"
         if self.unchecked_nodes:
             causes = "; ".join(cause.message for cause in self.unchecked)
             yield "Not checked", f"{join_names(self.unchecked_nodes)}: {causes}"
@@ -165,12 +192,17 @@ def score_report(attempt: Attempt, *, on_node: str, version_assumed: bool) -> Sc
 
     `on_node` is the node that the pod is on already; empty if it has none.
     """
-    nodes = sorted(attempt.scores.values(), key=lambda score: (-score.total, score.node))
+    # Rounding can make totals equal, so the attempt says who wins.
+    winners = set() if attempt.uses_nominated_node else set(attempt.best_nodes)
+    nodes = sorted(
+        attempt.scores.values(),
+        key=lambda score: (score.node not in winners, -score.total, score.node),
+    )
     # Keep only the weights of the plugins that have scored the nodes.
     weights = {
         name: weight for name, weight in attempt.score_weights if nodes and name in nodes[0].raw
     }
-    runner_up = next((score for score in nodes if score.total < nodes[0].total), None)
+    runner_up = next((score for score in nodes if score.node not in winners), None)
     if attempt.uses_nominated_node:  # the nominated node wins whatever the scores
         runner_up = None
     return ScoreReport(
@@ -196,6 +228,10 @@ def score_report(attempt: Attempt, *, on_node: str, version_assumed: bool) -> Sc
         rejection=causes_of([attempt.prefilter_rejection])
         if attempt.prefilter_rejection is not None
         else (),
+        not_bound=causes_of([attempt.not_bound]) if attempt.not_bound is not None else (),
+        placed_before=attempt.placed_before,
+        is_skipped=attempt.batch is not None and not attempt.traces,
+        default_config_reason=attempt.batch.default_config_reason if attempt.batch else "",
         unchecked_nodes=unchecked_nodes(attempt),
         unchecked=unchecked_causes(attempt),
         not_modelled=attempt.not_modelled,

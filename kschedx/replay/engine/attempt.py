@@ -36,7 +36,10 @@ class NodeScore(Record):
 
     node: str
     weighted: Mapping[str, int]
-    """The normalised score times the plugin's weight, by plugin name."""
+    """The normalised score times the plugin's weight, by plugin name.
+
+    The score of Volcano's binpack is rounded. The scheduler compares the exact one.
+    """
     raw: Mapping[str, int]
     """The score before normalisation, by plugin name."""
 
@@ -199,6 +202,10 @@ class Attempt(Record, dict=True):
     """The scheduler's message if scheduling or preemption ends in an error; otherwise empty."""
     batch: Batch | None = None
     """The result of the whole session, if the scheduler is a batch scheduler such as Volcano."""
+    placed_before: tuple[str, ...] = ()
+    """The keys of the Pending pods that had got a node in this session when `scores` were given."""
+    not_bound: PluginResult | None = None
+    """Why the pod is not bound to one of its `best_nodes`, such as a gang that cannot start."""
     error_cause: Cause | None = None
     """The cause of the scheduler's error, if known."""
 

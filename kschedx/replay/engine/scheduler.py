@@ -41,7 +41,7 @@ class Ability(enum.Enum):
     PREEMPT = "evict pods"
     """The engine models preemption: it sets `Attempt.preemption` if no node fits."""
     SCORE = "rank nodes"
-    """The engine scores nodes: it sets `Attempt.scores` if several nodes fit."""
+    """The engine scores nodes: `rank` sets `Attempt.scores` if several nodes fit."""
     SIMULATE = "play what happens over time"
     """The engine can be used in simulations: it implements `queue`."""
     BATCH = "decide about queues and groups of pods"
@@ -109,6 +109,10 @@ class Scheduler:
         The attempt may lack the nodes that reject the pod, so its message must not be used.
         """
         return self.attempt(pod, cluster, every_rule=False, dry_runs=dry_runs)
+
+    def rank(self, pod: PodView, cluster: ClusterView) -> Attempt:
+        """Like `attempt`, for a caller that asks for the scores of the nodes that the pod fits."""
+        return self.attempt(pod, cluster, every_rule=False, dry_runs=False)
 
     def serves(self, pod: PodView) -> bool:
         """Return whether the pod's `schedulerName` names this scheduler."""

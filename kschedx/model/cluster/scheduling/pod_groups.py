@@ -15,7 +15,7 @@ from collections.abc import Iterator, Sequence
 from typing import Final
 
 from kschedx.base.record import replace
-from kschedx.model.api.meta import ObjectMeta, OwnerReference
+from kschedx.model.api.meta import Object, ObjectMeta, OwnerReference
 from kschedx.model.api.optional import VOLCANO
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.release import Release
@@ -149,6 +149,17 @@ def group_of_job(job: VolcanoJob, snapshot: Snapshot) -> PodGroup | None:
     """Return the PodGroup that the Volcano Job owns, or None."""
     groups = snapshot.all(PodGroup).values()
     return next((group for group in groups if job_of(group, snapshot) is job), None)
+
+
+def pods_of_gang(gang: Object, snapshot: Snapshot) -> list[Pod]:
+    """Return the existing pods of a PodGroup, or of a Volcano Job's PodGroup."""
+    group = group_of_job(gang, snapshot) if isinstance(gang, VolcanoJob) else gang
+    if group is None:
+        return []
+    pods = snapshot.all(Pod).values()
+    return [
+        pod for pod in pods if (pod.namespace, group_name(pod)) == (group.namespace, group.name)
+    ]
 
 
 def pods_of_job(

@@ -70,6 +70,8 @@ class NodeSearch:
         apply because a node's results depend on other nodes.
         """
         session = self._session
+        if task.key in session.score_observers:  # an observer needs all nodes
+            return None
         filter_shape = session.shape("predicate", task)
         score_shape = session.shape("node_order", task)
         if filter_shape is None or score_shape is None:
@@ -175,6 +177,15 @@ def is_unresolvable(verdicts: Iterable[PluginResult]) -> bool:
 
 def best_node(session: Session, task: Task, nodes: Sequence[NodeInfo]) -> NodeInfo | None:
     """Return the node with the highest score for the task, or None if scoring fails."""
+    node = _highest_scoring_node(session, task, nodes)
+    if node is not None and (observe := session.score_observers.get(task.key)):
+        observe(task, nodes, node)
+    return node
+
+
+def _highest_scoring_node(
+    session: Session, task: Task, nodes: Sequence[NodeInfo]
+) -> NodeInfo | None:
     session.ties.pop(task.uid, None)
     if len(nodes) == 1:
         return nodes[0]

@@ -11,9 +11,10 @@ Differences: a plugin registers a callback by defining the method of that name. 
 reported as a cause object.
 """
 
-from collections.abc import Hashable, Mapping, Sequence
+from collections.abc import Hashable, Iterator, Mapping, Sequence
 from typing import ClassVar, Final
 
+from kschedx.base.record import Record
 from kschedx.model.api.volcano import Queue
 from kschedx.replay.engine.causes.cause import Cause
 from kschedx.replay.engine.traces import PluginResult
@@ -21,6 +22,18 @@ from kschedx.replay.schedulers.volcano.configuration import Arguments, Switch
 from kschedx.replay.schedulers.volcano.jobs import JobInfo, Task
 from kschedx.replay.schedulers.volcano.nodes import NodeInfo
 from kschedx.replay.schedulers.volcano.world import SessionState
+
+
+class ScoreTerm(Record):
+    """One part of the nodes' scores for a task."""
+
+    name: str
+    """The name of the argument that sets the weight, without ".weight", such as "binpack"."""
+    weight: int
+    raw: Mapping[str, float]
+    """The score before normalisation, by node name."""
+    normalized: Mapping[str, float]
+    """The score from 0 to 100, by node name."""
 
 
 class VolcanoPlugin:
@@ -137,6 +150,13 @@ class VolcanoPlugin:
         """
         raise NotImplementedError
 
+    def score_terms(self, task: Task, nodes: Sequence[NodeInfo]) -> Iterator[ScoreTerm]:
+        """Yield the parts that add up to the scores of `node_order` and `batch_node_order`.
+
+        Volcano has no such callback. It lets a report say what a node's score is made of.
+        """
+        raise NotImplementedError
+
     # Events
 
     def allocated(self, task: Task) -> bool:
@@ -170,6 +190,7 @@ SWITCHES: Final[Mapping[str, Switch | None]] = {
     "predicate": Switch.PREDICATE,
     "node_order": Switch.NODE_ORDER,
     "batch_node_order": Switch.NODE_ORDER,
+    "score_terms": Switch.NODE_ORDER,
     "allocated": None,
     "deallocated": None,
 }

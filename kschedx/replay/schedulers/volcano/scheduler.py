@@ -73,10 +73,17 @@ class _SessionResult(Record):
     batch: Batch
 
 
+def _result_of(session: Session) -> _SessionResult:
+    """Run a new session to its end."""
+    queues = queue_states(session)
+    closing = run_actions(session)
+    return _SessionResult(session.cluster, closing, batch_of(session, closing, queues))
+
+
 class VolcanoScheduler(Scheduler):
     """The Volcano scheduler with one configuration. It caches the results of its last session."""
 
-    abilities: ClassVar[frozenset[Ability]] = frozenset((Ability.BATCH,))
+    abilities: ClassVar[frozenset[Ability]] = frozenset((Ability.BATCH, Ability.SCORE))
     name = "Volcano 1.15"
     scheduler_names = (VOLCANO,)
     retry = "every second"
@@ -92,10 +99,7 @@ class VolcanoScheduler(Scheduler):
     ) -> _SessionResult:
         """Run a session, or return the cached result if the last one ran on this same cluster."""
         if self._last_result is None or self._last_result.cluster is not cluster:
-            session = Session(cluster, self.configuration, on_progress)
-            queues = queue_states(session)
-            closing = run_actions(session)
-            self._last_result = _SessionResult(cluster, closing, batch_of(session, closing, queues))
+            self._last_result = _result_of(Session(cluster, self.configuration, on_progress))
         return self._last_result
 
     def run_batch_session(
@@ -108,9 +112,7 @@ class VolcanoScheduler(Scheduler):
         try:
             return self._run_session(cluster, on_progress).batch
         except CycleError as error:
-            raise KschedxError(
-                "scheduler-fails", f"{self.name} itself fails in this cluster: {error}"
-            ) from error
+            raise self._failure(error) from error
 
     def victims(self, group: str, cluster: ClusterView) -> tuple[BatchVictim, ...]:
         """Return the pods whose eviction could help the PodGroup with the key `group`."""
@@ -146,6 +148,27 @@ class VolcanoScheduler(Scheduler):
         groups = result.batch.groups.values()
         members = {member.pod: member for group in groups for member in group.members}
         return {pod.key: self._attempt(pod, members.get(pod.key), result) for pod in pods}
+
+    def rank(self, pod: PodView, cluster: ClusterView) -> Attempt:
+        """Run a session, and return the pod's result with the scores that chose its node."""
+        from kschedx.replay.schedulers.volcano.ranking import Ranking
+
+        # Volcano places only Pending pods, and the question may be about one that runs or ends.
+        metadata = replace(pod.pod.metadata, deletion_timestamp=None)
+        status = replace(pod.pod.status, phase="Pending")
+        pod = cluster.view(replace(pod.pod, metadata=metadata, status=status))
+        session = Session(cluster.with_pending_pod(pod), self.configuration)
+        ranking = Ranking(session, pod.key)
+        try:
+            result = _result_of(session)
+        except CycleError as error:
+            raise self._failure(error) from error
+        group = result.batch.groups.get(group_of(pod))
+        members = {member.pod: member for member in group.members} if group else {}
+        return ranking.added_to(self._attempt(pod, members.get(pod.key), result))
+
+    def _failure(self, error: CycleError) -> KschedxError:
+        return KschedxError("scheduler-fails", f"{self.name} itself fails in this cluster: {error}")
 
     def _attempt(self, pod: PodView, member: GroupMember | None, result: _SessionResult) -> Attempt:
         """Derive the result for one pod from that of the whole session.

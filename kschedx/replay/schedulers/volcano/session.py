@@ -12,7 +12,7 @@ Differences: none for the plugins that are replayed.
 
 from __future__ import annotations
 
-from collections.abc import Hashable, Mapping, Sequence
+from collections.abc import Callable, Hashable, Mapping, Sequence
 from functools import partial
 from typing import Any, Final
 
@@ -27,7 +27,12 @@ from kschedx.replay.schedulers.volcano.configuration import Tier, VolcanoConfigu
 from kschedx.replay.schedulers.volcano.heap import Heap
 from kschedx.replay.schedulers.volcano.jobs import JobInfo, Task
 from kschedx.replay.schedulers.volcano.nodes import NodeInfo
-from kschedx.replay.schedulers.volcano.plugin import SWITCHES, VolcanoPlugin, defines_callback
+from kschedx.replay.schedulers.volcano.plugin import (
+    SWITCHES,
+    ScoreTerm,
+    VolcanoPlugin,
+    defines_callback,
+)
 from kschedx.replay.schedulers.volcano.plugins.admission import Overcommit, Sla
 from kschedx.replay.schedulers.volcano.plugins.order import Conformance, Drf, Gang, Priority
 from kschedx.replay.schedulers.volcano.plugins.predicates import Predicates
@@ -81,6 +86,8 @@ class Session(SessionState):
 
         The real scheduler picks one of them at random.
         """
+        self.score_observers: dict[str, Callable[[Task, Sequence[NodeInfo], NodeInfo], None]] = {}
+        """Functions to call with a task, the nodes that it fits and the chosen one, by pod key."""
         self.found_victims = False
         """Whether any task has found pods to evict.
 
@@ -340,6 +347,11 @@ class Session(SessionState):
             if batch_scores:
                 scores = {name: score + batch_scores[name] for name, score in scores.items()}
         return scores
+
+    def score_terms(self, task: Task, nodes: Sequence[NodeInfo]) -> list[ScoreTerm]:
+        """Return the parts that add up to `scores`, in the order of the plugins."""
+        callbacks = self._callbacks["score_terms"]
+        return [term for callback in callbacks for term in callback(task, nodes)]
 
     def shape(self, callback: str, task: Task) -> Hashable | None:
         """Return a key for caching a task's results on each node.

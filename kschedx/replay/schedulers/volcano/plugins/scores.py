@@ -14,7 +14,7 @@ Differences: none.
 
 from __future__ import annotations
 
-from collections.abc import Hashable, Mapping, Sequence
+from collections.abc import Hashable, Iterator, Mapping, Sequence
 from typing import Any, ClassVar, Final
 
 from kschedx.model.api.node import PREFER_NO_SCHEDULE
@@ -37,42 +37,42 @@ from kschedx.replay.schedulers.kube.resource_scoring import (
 from kschedx.replay.schedulers.volcano.configuration import KUBERNETES_RELEASE, Arguments
 from kschedx.replay.schedulers.volcano.jobs import Task
 from kschedx.replay.schedulers.volcano.nodes import NodeInfo
-from kschedx.replay.schedulers.volcano.plugin import VolcanoPlugin
+from kschedx.replay.schedulers.volcano.plugin import ScoreTerm, VolcanoPlugin
 from kschedx.replay.schedulers.volcano.world import SessionState
 
 _GPU: Final = ScoredResource("nvidia.com/gpu")
-_Scores = tuple[tuple[str, int, ScorePlugin], ...]
+_Scores = Sequence[tuple[str, int, ScorePlugin]]
 """A table of score plugins.
 
-Each row is (name of the argument that sets the weight, default weight, plugin).
+Each row is (name, weight, plugin). The argument "NAME.weight" replaces the default weight.
 """
 _NODE_SCORES: Final[_Scores] = (
-    ("imagelocality.weight", 1, ImageLocality(KUBERNETES_RELEASE)),
-    ("leastrequested.weight", 1, NodeResourcesFit(KUBERNETES_RELEASE)),
-    ("mostrequested.weight", 0, NodeResourcesFit(KUBERNETES_RELEASE, scoring=MostAllocated())),
+    ("imagelocality", 1, ImageLocality(KUBERNETES_RELEASE)),
+    ("leastrequested", 1, NodeResourcesFit(KUBERNETES_RELEASE)),
+    ("mostrequested", 0, NodeResourcesFit(KUBERNETES_RELEASE, scoring=MostAllocated())),
     (
-        "balancedresource.weight",
+        "balancedresource",
         1,
         NodeResourcesBalancedAllocation(KUBERNETES_RELEASE, (*CPU_AND_MEMORY, _GPU)),
     ),
 )
 """Score plugins whose result depends only on the task and the node."""
 _BATCH_SCORES: Final[_Scores] = (
-    ("nodeaffinity.weight", 2, NodeAffinity.from_args({}, KUBERNETES_RELEASE)),
-    ("podaffinity.weight", 2, InterPodAffinity(KUBERNETES_RELEASE)),
-    ("tainttoleration.weight", 3, TaintToleration(KUBERNETES_RELEASE)),
-    ("podtopologyspread.weight", 2, PodTopologySpread(KUBERNETES_RELEASE)),
+    ("nodeaffinity", 2, NodeAffinity.from_args({}, KUBERNETES_RELEASE)),
+    ("podaffinity", 2, InterPodAffinity(KUBERNETES_RELEASE)),
+    ("tainttoleration", 3, TaintToleration(KUBERNETES_RELEASE)),
+    ("podtopologyspread", 2, PodTopologySpread(KUBERNETES_RELEASE)),
 )
 """Score plugins whose result for a node also depends on the other nodes."""
 
 
-def _enabled_plugins(table: _Scores, arguments: Arguments) -> list[tuple[int, ScorePlugin]]:
-    """Return (weight, plugin) for each plugin in `table` whose configured weight is not 0."""
-    plugins: list[tuple[int, ScorePlugin]] = []
-    for argument_name, default_weight, plugin in table:
-        weight = arguments.integer(argument_name, default_weight)
+def _enabled_plugins(table: _Scores, arguments: Arguments) -> _Scores:
+    """Return the rows of `table` with their configured weights, except where that is 0."""
+    plugins: list[tuple[str, int, ScorePlugin]] = []
+    for name, default_weight, plugin in table:
+        weight = arguments.integer(f"{name}.weight", default_weight)
         if weight:
-            plugins.append((weight, plugin))
+            plugins.append((name, weight, plugin))
     return plugins
 
 
@@ -85,6 +85,7 @@ class NodeOrder(VolcanoPlugin):
         super().__init__(arguments, world)
         self._node_plugins = _enabled_plugins(_NODE_SCORES, arguments)
         self._batch_plugins = _enabled_plugins(_BATCH_SCORES, arguments)
+        self._all_plugins = (*self._node_plugins, *self._batch_plugins)
         self._states: dict[str, tuple[Any, ...]] = {}
         """The prepared state of each per-node score plugin, by task UID."""
         self._image_states: dict[Hashable, Any] = {}
@@ -101,12 +102,12 @@ class NodeOrder(VolcanoPlugin):
         )
         if not has_soft_taint:
             # TaintToleration would give every node the highest score, so it need not run.
-            remaining_plugins: list[tuple[int, ScorePlugin]] = []
-            for weight, plugin in self._batch_plugins:
+            remaining_plugins: list[tuple[str, int, ScorePlugin]] = []
+            for name, weight, plugin in self._batch_plugins:
                 if isinstance(plugin, TaintToleration):
                     self._base_score += weight * MAX_NODE_SCORE
                 else:
-                    remaining_plugins.append((weight, plugin))
+                    remaining_plugins.append((name, weight, plugin))
             self._batch_plugins = remaining_plugins
 
     def _prepare(self, task: Task) -> tuple[Any, ...]:
@@ -117,7 +118,7 @@ class NodeOrder(VolcanoPlugin):
                 self._image_state_for(task, plugin)
                 if isinstance(plugin, ImageLocality)
                 else plugin.prepare_score(task.view, self.world.kube_view, ())
-                for _, plugin in self._node_plugins
+                for _, _, plugin in self._node_plugins
             )
         return states
 
@@ -135,7 +136,7 @@ class NodeOrder(VolcanoPlugin):
     def node_order(self, task: Task, node: NodeInfo) -> float:
         view = self.world.kube_view.nodes[node.name]
         total = 0
-        for (weight, plugin), state in zip(self._node_plugins, self._prepare(task), strict=True):
+        for (_, weight, plugin), state in zip(self._node_plugins, self._prepare(task), strict=True):
             if state is not None:
                 total += weight * plugin.score(state, view)
         return float(total)
@@ -144,7 +145,7 @@ class NodeOrder(VolcanoPlugin):
         """Return the batch score that every node gets; None if a plugin may tell nodes apart."""
         states = (
             plugin.prepare_score(task.view, self.world.kube_view, ())
-            for _, plugin in self._batch_plugins
+            for _, _, plugin in self._batch_plugins
         )
         try:
             return self._base_score if all(state is None for state in states) else None
@@ -152,18 +153,27 @@ class NodeOrder(VolcanoPlugin):
             return None
 
     def batch_node_order(self, task: Task, nodes: Sequence[NodeInfo]) -> Mapping[str, float]:
+        total = {node.name: self._base_score for node in nodes}
+        for term in self._terms(self._batch_plugins, task, nodes):
+            for name, score in term.normalized.items():
+                total[name] += score * term.weight
+        return total
+
+    def score_terms(self, task: Task, nodes: Sequence[NodeInfo]) -> Iterator[ScoreTerm]:
+        return self._terms(self._all_plugins, task, nodes)
+
+    def _terms(
+        self, plugins: _Scores, task: Task, nodes: Sequence[NodeInfo]
+    ) -> Iterator[ScoreTerm]:
+        """Yield the scores of each of these plugins that does not skip the task."""
         kube = self.world.kube_view
         views = [kube.nodes[node.name] for node in nodes]
-        names = [node.name for node in nodes]
-        total = dict.fromkeys(names, self._base_score)
-        for weight, plugin in self._batch_plugins:
+        for name, weight, plugin in plugins:
             state = plugin.prepare_score(task.view, kube, views)
             if state is None:
                 continue
             raw_scores = {view.name: plugin.score(state, view) for view in views}
-            for name, score in plugin.normalize(state, raw_scores).items():
-                total[name] += score * weight
-        return total
+            yield ScoreTerm(name, weight, raw_scores, plugin.normalize(state, raw_scores))
 
 
 class Binpack(VolcanoPlugin):
@@ -188,7 +198,15 @@ class Binpack(VolcanoPlugin):
         return ()
 
     def node_order(self, task: Task, node: NodeInfo) -> float:
-        """Score the node by the weighted mean of how full its resources would be with the task."""
+        return self._fullness(task, node) * self._plugin_weight
+
+    def score_terms(self, task: Task, nodes: Sequence[NodeInfo]) -> Iterator[ScoreTerm]:
+        if self._plugin_weight:
+            scores = {node.name: self._fullness(task, node) for node in nodes}
+            yield ScoreTerm(self.name, self._plugin_weight, scores, scores)
+
+    def _fullness(self, task: Task, node: NodeInfo) -> float:
+        """Return the weighted mean of how full the node's resources get, in percent."""
         score = 0.0
         total_weight = 0
         for resource, requested in task.request.items():
@@ -203,4 +221,4 @@ class Binpack(VolcanoPlugin):
             if used_with_task > capacity:
                 return 0.0
             score += used_with_task * weight / capacity
-        return score / total_weight * MAX_NODE_SCORE * self._plugin_weight if total_weight else 0.0
+        return score / total_weight * MAX_NODE_SCORE if total_weight else 0.0
