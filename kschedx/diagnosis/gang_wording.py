@@ -61,6 +61,23 @@ def gang_reason_of(cause: Cause, pod: str = "the pod", placed: int = 0) -> GangR
     )
 
 
+def actions_reason(actions: Sequence[str], *, has_requests: bool) -> GangReason | None:
+    """Return why Volcano's `actions` never bind a pod that has room; None if they do.
+
+    `has_requests` is whether all waiting pods of the gang request resources.
+    """
+    lacks = "the actions in Volcano's configuration lack"
+    if not has_requests and "backfill" not in actions:
+        return GangReason(f"{lacks} backfill, which places pods without requests", outlook=STAYS)
+    if "allocate" not in actions:
+        return GangReason(f"{lacks} allocate, which gives pods their nodes", outlook=STAYS)
+    if "preempt" in actions[: actions.index("allocate")]:
+        # preempt reserves even room that is free, and allocate takes only pods without any.
+        reason = "preempt comes before allocate in Volcano's actions, and only reserves its room"
+        return GangReason(reason, outlook=STAYS)
+    return None
+
+
 def no_node_reason(pod: str, evidence: Evidence) -> GangReason:
     """Return why one pod of a gang fits no node. `pod` is the name to use for it in the text.
 

@@ -23,9 +23,11 @@ from kschedx.base.words import (
 )
 from kschedx.diagnosis.evidence import Evidence
 from kschedx.diagnosis.forecasts.outlook import Outlook, waiting_outlook
+from kschedx.diagnosis.gang_evictions import NoEviction, why_no_eviction
 from kschedx.diagnosis.gang_wording import (
     SYMPTOM_CAUSES,
     GangReason,
+    actions_reason,
     gang_reason_of,
     no_node_reason,
 )
@@ -42,8 +44,7 @@ from kschedx.model.cluster.views.cluster_view import ClusterView
 from kschedx.model.cluster.wording.names import relative_name
 from kschedx.model.cluster.wording.statements import Origin
 from kschedx.replay.engine.attempt import Attempt
-from kschedx.replay.engine.batch import Batch, BatchVictim, Group, GroupMember
-from kschedx.replay.engine.causes.evictions import ActionNotConfigured, PriorityNotLower
+from kschedx.replay.engine.batch import Batch, BatchVictim, Group, GroupMember, VictimSearch
 from kschedx.replay.engine.causes.queues import GroupIncomplete, GroupNotAdmitted
 from kschedx.rows.row import Label, Row, in_label_order
 
@@ -107,7 +108,7 @@ class WaitingMember(Record):
     @classmethod
     def of(cls, member: GroupMember) -> WaitingMember:
         node_blockers: tuple[Blocker, ...] = ()
-        if member.traces:
+        if member.traces and not member.has_node:  # An eviction may have found it a node later.
             node_blockers, _combinations = blockers(member.traces)
         causes = tuple(ReportedCause.of("", cause) for cause in member.causes)
         return cls(member.pod, member.node, causes, node_blockers)
@@ -131,8 +132,6 @@ class ProtectedPods(Record):
 
     reason: str
     pods: tuple[str, ...]
-    code: Hidden[str]
-    """The code of the cause that `reason` describes."""
 
 
 class GroupExplanation(Record):
@@ -187,6 +186,10 @@ class GroupExplanation(Record):
     """Whether the replay evicts pods, but the real Volcano keeps reporting that no node fits."""
     is_held: Hidden[bool] = False
     """Whether the replay admits the group, but Volcano has long left it Pending."""
+    victim_search: Hidden[VictimSearch] = VictimSearch()
+    """Whom Volcano may evict for the group. It is empty if nobody has searched."""
+    no_eviction: Hidden[NoEviction | None] = None
+    """Why Volcano evicts nothing for the group; None unless it is blocked, and that is known."""
 
     @published
     def reason(self) -> str:
@@ -235,8 +238,19 @@ class GroupExplanation(Record):
     @property
     def rows(self) -> tuple[Row, ...]:
         """The rows of the answer: what the gang needs, and what its queue or the nodes have."""
+        return in_label_order((*self.rows_before_preemption, *self._preemption_rows()))
+
+    @property
+    def rows_before_preemption(self) -> tuple[Row, ...]:
+        """The `rows`, without those on why Volcano evicts nothing."""
         lead_rows = (row for lead in self.leads for row in lead.rows)
-        return in_label_order((*self._rows_of_state(), *self.stalled_rows, *lead_rows))
+        return *self._rows_of_state(), *self.stalled_rows, *lead_rows
+
+    def _preemption_rows(self) -> Iterator[Row]:
+        if (forbidden := self.no_eviction) is not None:
+            text = f"cannot help: {forbidden.reason}"
+            yield Row(Label.PREEMPTION, text, is_detail=forbidden.is_obvious)
+            yield from (row.as_detail() for row in forbidden.rows)
 
     def _rows_of_state(self) -> Iterator[Row]:
         """Yield the nodes that the group gets, the pods that it waits for, or what blocks it."""
@@ -256,7 +270,7 @@ class GroupExplanation(Record):
             yield Row(Label.WHY, f"the grace period of {self.name_pods(self.overdue)} is long over")
 
     def _rows_of_obstacle(self) -> Iterator[Row]:
-        """Yield what blocks the group, and why preemption does not help."""
+        """Yield what blocks the group."""
         is_gang_incomplete = self.min_member > 1 and self.placed_count < self.min_member
         if self.obstacle is not None and self._is_behind_other_groups:
             yield Row(Label.WHY, f"once those pods are placed, {self.obstacle.reason}")
@@ -267,24 +281,6 @@ class GroupExplanation(Record):
             yield Row(Label.NEEDS, text)
         if self.obstacle is not None:
             yield from self.obstacle.rows
-        if self.state is GroupState.NOT_ADMITTED:
-            text = "cannot help: Volcano evicts nothing for a gang that it has not admitted"
-            yield Row(Label.PREEMPTION, text, is_detail=True)
-        elif self.state.is_problem and (self.could_go or self.protected):
-            codes = {group.code for group in self.protected}
-            outranks_nobody = not self.could_go and codes == {PriorityNotLower.code}
-            text = f"cannot help: {self._why_no_preemption()}"
-            yield Row(Label.PREEMPTION, text, is_detail=outranks_nobody)
-
-    def _why_no_preemption(self) -> str:
-        if self.could_go:
-            return f"Volcano may evict {self.name_pods(self.could_go)}, but that would not start it"
-        codes = {group.code for group in self.protected}
-        if codes == {ActionNotConfigured.code}:
-            return "Volcano's configuration does not enable it"
-        if codes == {PriorityNotLower.code}:
-            return "no pod in its way has a lower priority"
-        return "Volcano may evict no pod in its way"
 
     @property
     def outlook(self) -> Outlook | None:
@@ -357,14 +353,14 @@ def explain_group(  # noqa: PLR0913
     group: Group,
     batch: Batch,
     cluster: ClusterView,
-    victims: Iterable[BatchVictim] = (),
+    search: VictimSearch = VictimSearch(),  # noqa: B008 - immutable
     asked: str = "",
     *,
     leads: tuple[Lead, ...] = (),
 ) -> GroupExplanation:
     """Build the explanation of one PodGroup from `batch`, the result of a scheduling session.
 
-    `victims` are the running pods whose eviction could help the group. `asked` is the job or pod
+    `search` has the running pods whose eviction could help the group. `asked` is the job or pod
     that the user asked about, if any.
     """
     bound_nodes, evicted = binds_and_evictions(group, batch)
@@ -373,7 +369,7 @@ def explain_group(  # noqa: PLR0913
         for member in group.members
         if member.status not in _STARTED_STATUSES and member.pod not in batch.binds
     ]
-    could_go, protected = _split_victims(victims)
+    could_go, protected = _split_victims(search.victims)
     causes = (*group.not_admitted_causes, *group.waiting_causes)
     state = _classify_group(group, starts=bool(bound_nodes), evicted=bool(evicted), waiting=waiting)
 
@@ -395,6 +391,11 @@ def explain_group(  # noqa: PLR0913
     # If the real Volcano does not evict, the nodes that the replay has found do not count.
     blocked = [replace(member, node="") for member in waiting] if is_refused else waiting
     nodeless_first = sorted(waiting, key=lambda member: member.has_node)
+    obstacle = gang_reason_of(causes[0]) if causes else _member_obstacle(blocked, group, cluster)
+    if obstacle is None and state.is_problem:
+        views = (cluster.waiting.get(member.pod) for member in waiting)
+        has_requests = all(any(view.spec_requests.values()) for view in views if view)
+        obstacle = actions_reason(batch.actions, has_requests=has_requests)
 
     return GroupExplanation(
         name=group.key,
@@ -415,13 +416,15 @@ def explain_group(  # noqa: PLR0913
         scheduler_message=group.message,
         may_refuse=batch.unmodelled_blocking_features,
         asked_about=asked,
-        obstacle=gang_reason_of(causes[0]) if causes else _member_obstacle(blocked, group, cluster),
+        obstacle=obstacle,
         terminating_pods=tuple(seconds_left),
         overdue=tuple(pod for pod, left in seconds_left.items() if (left or 0) < -RETRY_SECONDS),
         stalled_rows=stalled,
         is_refused=is_refused,
         is_held=bool(stalled) and state is GroupState.ADMITTED and group.phase_before == "Pending",
         leads=leads,
+        victim_search=search,
+        no_eviction=why_no_eviction(group, search, cluster) if state.is_problem else None,
     )
 
 
@@ -433,18 +436,14 @@ def _split_victims(
     A pod counts only for its first protection. The largest group comes first.
     """
     evictable = []
-    pods_by_protection: dict[tuple[str, str], list[str]] = {}
+    pods_by_protection: dict[str, list[str]] = {}
     for victim in victims:
         if victim.protected_by:
-            cause = victim.protected_by[0]
-            protection = cause.code, cause.pod_independent_sentence()
+            protection = victim.protected_by[0].pod_independent_sentence()
             pods_by_protection.setdefault(protection, []).append(victim.pod)
         else:
             evictable.append(victim.pod)
-    protected = [
-        ProtectedPods(reason, tuple(pods), code)
-        for (code, reason), pods in pods_by_protection.items()
-    ]
+    protected = [ProtectedPods(reason, tuple(pods)) for reason, pods in pods_by_protection.items()]
     protected.sort(key=lambda group: -len(group.pods))
     return tuple(evictable), tuple(protected)
 

@@ -11,7 +11,7 @@ from collections.abc import Iterator, Sequence
 from typing import Final
 
 from kschedx.base.published import Hidden
-from kschedx.base.record import Record
+from kschedx.base.record import Record, replace
 from kschedx.base.words import format_count, inflect, join_few_names
 from kschedx.model.api.pod import Pod
 from kschedx.model.cluster.clock import format_roughly
@@ -26,7 +26,7 @@ from kschedx.rows.evictions import work_seconds
 
 VICTIM_HEADINGS: Final = ("EVICTED", "PRIORITY", "NODE", "THEN")
 _MAX_LINES: Final = 8
-_WORDS: Final = {
+AFTERMATH_WORDS: Final = {
     Aftermath.GONE: "is gone for good; it has no controller",
     Aftermath.FAILS_JOB: "its Job fails",
     Aftermath.STAYS_PENDING: "stays Pending",
@@ -98,14 +98,12 @@ class VictimTable(Record):
 
 def victim_table(outcome: Outcome, cluster: ClusterView) -> VictimTable:
     """Return the table of the outcome's victims. `cluster` is the state before the evictions."""
-    order = list(_WORDS)
+    order = list(AFTERMATH_WORDS)
     pod_counts = {lost.workload: lost.of for lost in outcome.preempted}
     victims = sorted(
         outcome.preempted_pods,
         key=lambda pod: (order.index(pod.aftermath), pod_counts[pod.workload] > 1, pod.key),
     )
-    # The sentence on the rest takes a line too, so it never stands for a single pod.
-    shown_count = len(victims) if len(victims) <= _MAX_LINES else _MAX_LINES - 1
     has_priorities = PRIORITY not in cluster.snapshot.unknown_fields_in(Pod)
     # The Job controller waits 10 seconds or more before it replaces a pod, which is not simulated.
     # Other pods may be placed in that time.
@@ -115,9 +113,9 @@ def victim_table(outcome: Outcome, cluster: ClusterView) -> VictimTable:
     if has_late_pod and (len(victims) > 1 or outcome.waiting > 1):
         knows_nodes = False
     lines = []
-    for position, victim in enumerate(victims):
+    for victim in victims:
         new_node = victim.new_node if knows_nodes else ""
-        words = _WORDS[victim.aftermath]
+        words = AFTERMATH_WORDS[victim.aftermath]
         if new_node and new_node != victim.node:
             words = f"moves to {new_node}"
         remarks = _remarks(victim, pod_counts[victim.workload], cluster)
@@ -129,12 +127,21 @@ def victim_table(outcome: Outcome, cluster: ClusterView) -> VictimTable:
             aftermath=victim.aftermath,
             new_node=new_node,
             then="; ".join((words, *remarks)),
-            is_detail=position >= shown_count,
         )
         lines.append(line)
     may_hit_any = outcome.harm.may_hit_any or (has_late_pod and outcome.waiting > 1)
     chance = _describe_chance(outcome, victims, may_hit_any=may_hit_any) if lines else ""
-    return VictimTable(tuple(lines), chance)
+    return table_of_lines(lines, chance)
+
+
+def table_of_lines(lines: Sequence[VictimLine], chance: str) -> VictimTable:
+    """Return a table of these victims, the worst off first. Too many lines become details."""
+    order = list(AFTERMATH_WORDS)
+    ordered = sorted(lines, key=lambda line: order.index(line.aftermath))
+    # The sentence on the rest takes a line too, so it never stands for a single pod.
+    shown_count = len(lines) if len(lines) <= _MAX_LINES else _MAX_LINES - 1
+    details = (replace(line, is_detail=True) for line in ordered[shown_count:])
+    return VictimTable((*ordered[:shown_count], *details), chance)
 
 
 def _is_replaced_late(victim: PreemptedPod) -> bool:

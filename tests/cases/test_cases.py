@@ -8,7 +8,8 @@ from typing import Any
 import pytest
 
 from kschedx.answers.pending.why import WhyQuestion, why
-from kschedx.answers.preemption.preempt import PreemptQuestion, preempt
+from kschedx.answers.preemption.preempt import preempt
+from kschedx.answers.preemption.question import PreemptQuestion
 from kschedx.model.api.release import Release
 from kschedx.output.render.json import render_json
 from kschedx.output.render.text.page import Style

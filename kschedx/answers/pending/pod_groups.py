@@ -8,6 +8,8 @@ groups, and reports on the one that the user has named. A `Batch` is the result 
 from collections.abc import Iterator
 from typing import Self
 
+from kschedx.advice.edits.edit import Edits
+from kschedx.advice.fixes import Fixes
 from kschedx.advice.kubectl import checks
 from kschedx.advice.pipeline import KnownFixes, advise
 from kschedx.advice.remedies.diagnosis_steps.scheduler.volcano import gang_step
@@ -25,7 +27,7 @@ from kschedx.answers.question.targets import (
 from kschedx.base.errors import KschedxError
 from kschedx.base.record import Record, replace
 from kschedx.base.words import OnProgress, join_few_names, join_names, no_progress
-from kschedx.diagnosis.gangs import binds_and_evictions, explain_group
+from kschedx.diagnosis.gangs import GroupExplanation, binds_and_evictions, explain_group
 from kschedx.diagnosis.leads.lead import Lead
 from kschedx.model.api.meta import Object
 from kschedx.model.api.node import Node
@@ -59,15 +61,35 @@ def why_group_or_queue(
             return None
     except KschedxError:
         return None  # The ordinary `why` looks among Kueue's jobs too, and else reports the error.
-    name = question.target.partition("/")[2]
-    kind = kind_named_in_target(snapshot, question.target, question.namespace)
-    if kind is not None and kind.type_or_deferred in GROUP_KINDS:
-        namespace = question.namespace
-        if "/" in name:  # The target is "KIND/NAMESPACE/NAME".
-            namespace, _, name = name.partition("/")
-        item = find_object_by_name(snapshot, kind, name, namespace)
-        return _why_named(item, question, _Session.of(snapshot, setup, on_progress))
+    if (item := find_volcano_object(snapshot, question.target, question.namespace)) is not None:
+        return _why_named(item, question, BatchSession.of(snapshot, setup, on_progress))
     return _why_pod_in_group(snapshot, question.target, question, setup, on_progress)
+
+
+def find_volcano_object(snapshot: Snapshot, target: str, namespace: str | None) -> Object | None:
+    """Return the Queue, PodGroup or Volcano Job that `target` names; None for another kind.
+
+    Raises KschedxError unless exactly one object of that kind has the name.
+    """
+    kind = kind_named_in_target(snapshot, target, namespace)
+    if kind is None or kind.type_or_deferred not in GROUP_KINDS:
+        return None
+    name = target.partition("/")[2]
+    if "/" in name:  # The target is "KIND/NAMESPACE/NAME".
+        namespace, _, name = name.partition("/")
+    return find_object_by_name(snapshot, kind, name, namespace)
+
+
+def require_group_of(job: VolcanoJob, snapshot: Snapshot) -> PodGroup:
+    """Return the PodGroup of a Volcano Job. Raises KschedxError if it has none."""
+    group = group_of_job(job, snapshot)
+    if group is None:
+        raise KschedxError(
+            "no-pod-group",
+            f"Volcano Job {key_of(job)} has no PodGroup",
+            hint="Volcano's controller makes it: does it run?",
+        )
+    return group
 
 
 def _why_pod_in_group(
@@ -85,10 +107,12 @@ def _why_pod_in_group(
     group = _group_of_pod(pod, snapshot)
     if group is None or _missing_kinds(snapshot):
         return None
-    return _why_group(_Session.of(snapshot, setup, on_progress), group, question, f"Pod {pod.key}")
+    return _why_group(
+        BatchSession.of(snapshot, setup, on_progress), group, question, f"Pod {pod.key}"
+    )
 
 
-class _Session(Record):
+class BatchSession(Record):
     """The inputs and the result of one session (scheduling round) of a batch scheduler."""
 
     setup: Setup
@@ -101,8 +125,21 @@ class _Session(Record):
         """Replay one session. Raises KschedxError if the snapshot lacks a kind that it needs."""
         scheduler = setup.batch_scheduler
         require_batch_kinds(snapshot)
-        cluster = setup.view_of(snapshot, scheduler)
+        return cls.of_cluster(setup.view_of(snapshot, scheduler), setup, scheduler, on_progress)
+
+    @classmethod
+    def of_cluster(
+        cls,
+        cluster: ClusterView,
+        setup: Setup,
+        scheduler: Scheduler,
+        on_progress: OnProgress = no_progress,
+    ) -> Self:
         return cls(setup, scheduler, cluster, scheduler.run_batch_session(cluster, on_progress))
+
+    def on(self, cluster: ClusterView) -> Self:
+        """Replay a session of the same scheduler on another state of the cluster."""
+        return self.of_cluster(cluster, self.setup, self.scheduler)
 
 
 def _group_of_pod(pod: Pod, snapshot: Snapshot) -> PodGroup | None:
@@ -114,7 +151,7 @@ def _group_of_pod(pod: Pod, snapshot: Snapshot) -> PodGroup | None:
 
 
 def _why_named(
-    item: Object, question: WhyQuestion, session: _Session
+    item: Object, question: WhyQuestion, session: BatchSession
 ) -> PodGroupReport | QueueReport:
     """Explain the Queue, PodGroup or Volcano Job that the user has named."""
     if isinstance(item, Queue):
@@ -122,58 +159,68 @@ def _why_named(
     if isinstance(item, PodGroup):
         return _why_group(session, item, question)
     assert isinstance(item, VolcanoJob)
-    group = group_of_job(item, session.cluster.snapshot)
-    if group is None:
-        raise KschedxError(
-            "no-pod-group",
-            f"Volcano Job {key_of(item)} has no PodGroup",
-            hint="Volcano's controller makes it: does it run?",
-        )
+    group = require_group_of(item, session.cluster.snapshot)
     return _why_group(session, group, question, f"Volcano Job {key_of(item)}")
 
 
 def _why_group(
-    session: _Session, group: PodGroup, question: WhyQuestion, asked: str = ""
+    session: BatchSession, group: PodGroup, question: WhyQuestion, asked: str = ""
 ) -> PodGroupReport:
     """Explain a PodGroup. `asked` is the job or pod that the user named instead of the group."""
-    scheduler = session.scheduler
-    cluster = session.cluster
     batch = session.batch
-    key = key_of(group)
-    victims = scheduler.victims(key, cluster)
-    leads = _find_leads(session, group)
-    explanation = explain_group(batch.groups[key], batch, cluster, victims, asked, leads=leads)
+    explanation = explain_with_leads(session, key_of(group), asked)
     fixes = None
-    # A group that waits for Volcano itself or for terminating pods gets advice without a search.
-    if question.with_fixes and (step := gang_step(explanation)):
-        fixes = advise(KnownFixes([step]))
-    elif question.with_fixes and explanation.state.is_problem:  # The group is blocked.
-        from kschedx.advice.remedies.queues.pod_groups import GroupSolver
-        from kschedx.advice.searches.solver import SolverSearch
-        from kschedx.advice.wording.fixes import scope_for
-
-        solver = GroupSolver(
-            batch.groups[key], batch, cluster, scheduler, session.setup.server_release
-        )
-        fixes = replace(
-            advise(SolverSearch(solver.solve, scope_for(solver.pending_pod(), cluster))),
-            shows_all=question.all_fixes,
-        )
-        fixes = fixes.with_check_if_empty(
-            checks.warnings(group.namespace, "what its pods and its job wait for")
-        )
+    if question.with_fixes:
+        fixes = find_fixes(session, explanation, shows_all=question.all_fixes)
     queue = batch.queues.get(explanation.queue)
     return PodGroupReport(
-        scheduler=scheduler.name,
+        scheduler=session.scheduler.name,
         group=explanation,
         queue=None if queue is None else QueueRow.of(queue),
         fixes=fixes,
         notes=tuple(batch_notes(batch)),
-        gaps=tuple(_doubt_rows(batch)),
+        gaps=tuple(doubt_rows(batch)),
     )
 
 
-def _find_leads(session: _Session, group: PodGroup) -> tuple[Lead, ...]:
+def explain_with_leads(session: BatchSession, key: str, asked: str = "") -> GroupExplanation:
+    """Explain the PodGroup with this key, with its possible victims and the faults behind it."""
+    cluster = session.cluster
+    batch = session.batch
+    search = session.scheduler.search_victims(key, cluster)
+    leads = _find_leads(session, cluster.snapshot.all(PodGroup)[key])
+    return explain_group(batch.groups[key], batch, cluster, search, asked, leads=leads)
+
+
+def find_fixes(
+    session: BatchSession, explanation: GroupExplanation, *, shows_all: bool, only: Edits = ()
+) -> Fixes | None:
+    """Return the fixes for a PodGroup; None if it needs none. With `only`, test just these."""
+    # A group that waits for Volcano itself or for terminating pods gets advice without a search.
+    if step := gang_step(explanation):
+        return advise(KnownFixes([step]))
+    if not explanation.state.is_problem:
+        return None
+    from kschedx.advice.remedies.queues.pod_groups import GroupSolver
+    from kschedx.advice.searches.solver import SolverSearch
+    from kschedx.advice.wording.fixes import scope_for
+
+    solver = GroupSolver(
+        session.batch.groups[explanation.name],
+        session.batch,
+        session.cluster,
+        session.scheduler,
+        session.setup.server_release,
+        explanation.victim_search.victims,
+        only,
+    )
+    fixes = advise(SolverSearch(solver.solve, scope_for(solver.pending_pod(), session.cluster)))
+    namespace = explanation.name.partition("/")[0]
+    check = checks.warnings(namespace, "what its pods and its job wait for")
+    return replace(fixes, shows_all=shows_all).with_check_if_empty(check)
+
+
+def _find_leads(session: BatchSession, group: PodGroup) -> tuple[Lead, ...]:
     """Return the faults that may be behind a group's state.
 
     These are a broken scheduler, and the faults that the group and its waiting pods report.
@@ -189,7 +236,7 @@ def _find_leads(session: _Session, group: PodGroup) -> tuple[Lead, ...]:
     return AllReplays(snapshot, session.setup).leads_for_queued_job([group, *pods], need, cluster)
 
 
-def _why_queue(session: _Session, queue: Queue) -> QueueReport:
+def _why_queue(session: BatchSession, queue: Queue) -> QueueReport:
     """Return the report on a queue, with an explanation of each PodGroup that waits in it."""
     batch = session.batch
     queued = (group for group in batch.groups.values() if group.queue == queue.name)
@@ -199,7 +246,7 @@ def _why_queue(session: _Session, queue: Queue) -> QueueReport:
         queue=QueueRow.of(batch.queues[queue.name]),
         groups=tuple(group for group in groups if group.state.is_waiting),
         notes=tuple(batch_notes(batch)),
-        gaps=tuple(_doubt_rows(batch)),
+        gaps=tuple(doubt_rows(batch)),
     )
 
 
@@ -238,7 +285,7 @@ def batch_notes(batch: Batch) -> Iterator[str]:
         )
 
 
-def _doubt_rows(batch: Batch) -> Iterator[Row]:
+def doubt_rows(batch: Batch) -> Iterator[Row]:
     """Yield the limits of the Volcano replay that could change whether a group starts."""
     if batch.default_config_reason:
         yield Row(Label.UNSURE, "Volcano's default configuration is assumed")

@@ -10,10 +10,9 @@ higher ones are tried, and the lowest that helps is offered as a fix.
 
 from collections.abc import Sequence
 from functools import partial
-from typing import Final
 
 from kschedx.advice.edits.edit import FixScope
-from kschedx.advice.edits.priority import RaisePriority, priority_edit
+from kschedx.advice.edits.priority import RaisePriority
 from kschedx.advice.fix import Fix
 from kschedx.advice.fixes import Fixes
 from kschedx.advice.pipeline import advise
@@ -29,26 +28,23 @@ from kschedx.answers.preemption.preempt_rows import (
     rows_repeating_table,
 )
 from kschedx.answers.preemption.priority_trials import PriorityTrials
+from kschedx.answers.preemption.question import PreemptQuestion, assumed_priority, check_priority
 from kschedx.answers.preemption.recorded_victims import recorded_victim_rows, recorded_victims_of
 from kschedx.answers.preemption.results import PreemptionResult, try_preemption
 from kschedx.answers.question.limited import with_work_limit
 from kschedx.answers.question.setup import Setup
-from kschedx.answers.question.targets import find_pod_named, find_workload_without_pending_pod
-from kschedx.base.errors import KschedxError, UsageError
-from kschedx.base.record import Record, asdict, replace
-from kschedx.base.similar import closest_names, did_you_mean
-from kschedx.base.words import join_all, join_few_names
-from kschedx.diagnosis.evidence import Evidence
-from kschedx.diagnosis.forecasts.higher_priority import (
-    MAX_USER_PRIORITY,
-    Priority,
-    priority_of_value,
+from kschedx.answers.question.targets import (
+    find_pod_named,
+    find_workload_without_pending_pod,
+    may_name_volcano_group,
 )
+from kschedx.base.record import asdict, replace
+from kschedx.base.words import join_few_names
+from kschedx.diagnosis.evidence import Evidence
 from kschedx.diagnosis.investigation import Investigation, investigate
 from kschedx.model.api.node import Node
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.policy import PodDisruptionBudget
-from kschedx.model.api.scheduling import SYSTEM_PRIORITIES, PriorityClass
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.wording.references import ObjectName, PodReference
@@ -57,33 +53,10 @@ from kschedx.model.cluster.workloads.pod_workload import top_workload
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.output.reports.preempt import PreemptReport
 from kschedx.output.reports.preempt_dry_run import PreemptionDryRun
-from kschedx.output.reports.settled import OnSettled, Settled, ignore_unfinished
+from kschedx.output.reports.settled import Settled, ignore_unfinished
 from kschedx.replay.engine.attempt import Attempt
 from kschedx.replay.engine.scheduler import Ability
 from kschedx.rows.row import Label, Row, in_label_order
-
-_MAX_CLASSES_IN_HINT: Final = 20
-_MIN_PRIORITY: Final = -(2**31)
-
-
-class PreemptQuestion(Record):
-    """The pod that the user asks about, and the options."""
-
-    target: str
-    """A pod or workload; empty for the Pending pod that the scheduler tries first."""
-    namespace: str | None = None
-    priority_class: str = ""
-    """The PriorityClass to assume for the pod; empty for its own."""
-    with_fixes: bool = True
-    on_settled: OnSettled[PreemptReport] = ignore_unfinished
-    """A callback that gets the report before the search for fixes, to show it early."""
-    priority: int | None = None
-    """The priority to assume for the pod, in place of a `priority_class`."""
-    all_fixes: bool = False
-
-    @property
-    def assumes_priority(self) -> bool:
-        return bool(self.priority_class) or self.priority is not None
 
 
 @with_work_limit
@@ -95,7 +68,7 @@ def preempt(snapshot: Snapshot, question: PreemptQuestion, setup: Setup) -> Pree
     KschedxError unless exactly one pod or workload matches the target, and the PriorityClass
     exists.
     """
-    _check_priority(question, snapshot)
+    check_priority(question, snapshot)
     if not question.target:
         return _preempt_for_first_pod(snapshot, question, setup)
     return _preempt_for_target(snapshot, question, setup)
@@ -135,6 +108,10 @@ def _preempt_for_target(
     snapshot: Snapshot, question: PreemptQuestion, setup: Setup, notes: Sequence[Row] = ()
 ) -> PreemptReport:
     """Return the report on the question's target. `notes` are further rows for a Pending pod."""
+    if may_name_volcano_group(snapshot, question.target) and (
+        volcano_report := _preempt_for_volcano_object(snapshot, question, setup)
+    ):
+        return volcano_report
     if not question.assumes_priority and (
         kueue_report := _preempt_in_kueue(snapshot, question, setup, notes)
     ):
@@ -142,6 +119,10 @@ def _preempt_for_target(
     if workload := find_workload_without_pending_pod(snapshot, question.target, question.namespace):
         return _preempt_for_running_workload(workload, snapshot, question, setup)
     pod = find_pod_named(snapshot, question.target, question.namespace)
+    if Ability.BATCH in setup.scheduler_for(pod).abilities:
+        from kschedx.answers.preemption.gangs import preempt_for_gang
+
+        return preempt_for_gang(pod, snapshot, question, setup, notes)
     setup.scheduler_for(pod).require(Ability.PREEMPT)
     if setup.read_metrics is not None:
         from kschedx.answers.question.live_use import with_metrics_near
@@ -149,6 +130,20 @@ def _preempt_for_target(
         snapshot, setup = with_metrics_near([pod], snapshot, setup)
     trials = PriorityTrials(pod, AllReplays(snapshot, setup).for_pod(pod), setup)
     return _preempt_for_pod(trials, question, (*setup.doubt_rows(snapshot), *notes))
+
+
+def _preempt_for_volcano_object(
+    snapshot: Snapshot, question: PreemptQuestion, setup: Setup
+) -> PreemptReport | None:
+    """Return the report on a PodGroup or a Volcano Job; None if the target is of another kind."""
+    from kschedx.answers.pending.pod_groups import find_volcano_object, require_group_of
+    from kschedx.answers.preemption.gangs import preempt_for_gang
+    from kschedx.model.api.volcano import PodGroup, VolcanoJob
+
+    item = find_volcano_object(snapshot, question.target, question.namespace)
+    if isinstance(item, VolcanoJob):
+        item = require_group_of(item, snapshot)
+    return preempt_for_gang(item, snapshot, question, setup) if isinstance(item, PodGroup) else None
 
 
 def _preempt_for_running_workload(
@@ -159,7 +154,7 @@ def _preempt_for_running_workload(
     recorded = recorded_victims_of(pods, snapshot)
     rows = recorded_victim_rows(recorded)
     pod = next((pod for pod in pods if not pod.terminal), pods[0])
-    assumed = _assumed_priority(question, pod, snapshot)
+    assumed = assumed_priority(question, pod, snapshot)
     if assumed is not None and assumed.class_name == pod.spec.priority_class_name:
         rows.append(Row(Label.NOTE, f"it has {assumed.class_text} already"))
         assumed = None
@@ -202,7 +197,7 @@ def _preempt_for_pod(
 ) -> PreemptReport:
     """Return the report on the pod of `trials`. `notes` are further rows for it."""
     pod = trials.pod
-    assumed = _assumed_priority(question, pod, trials.replay.snapshot)
+    assumed = assumed_priority(question, pod, trials.replay.snapshot)
     attempt = trials.attempt(assumed)
     result = try_preemption(attempt, assumed, trials)
     own = result.at_priority
@@ -279,42 +274,6 @@ def _search_fixes(
     fixes = advise(search)
     # `replays` counts the edits that were tried.
     return fixes if fixes.items or fixes.replays or search.can_test_edits else Fixes()
-
-
-def _check_priority(question: PreemptQuestion, snapshot: Snapshot) -> None:
-    """Raise KschedxError unless a pod could have the priority that the question assumes."""
-    name = question.priority_class
-    value = question.priority
-    classes = snapshot.all(PriorityClass)
-    known_names = {*classes, *SYSTEM_PRIORITIES}
-    if name and value is not None:
-        raise UsageError("options-contradict", "give a priority or a PriorityClass, not both")
-    if name and name not in known_names:
-        hint = did_you_mean(closest_names(name, sorted(known_names), count=1))
-        if classes and not hint:
-            hint = f"PriorityClasses: {join_all(sorted(classes)[:_MAX_CLASSES_IN_HINT])}"
-        if name.removeprefix("-").isdigit():
-            hint = f"for a number, use --priority {name}"
-        raise KschedxError("no-such-object", f"no PriorityClass {name}", hint=hint)
-    if value is None or any(item.value == value for item in classes.values()):
-        return
-    if not _MIN_PRIORITY <= value <= MAX_USER_PRIORITY:
-        problem = f"no PriorityClass can have the value {value}"
-        hint = f"a new one has a value from {_MIN_PRIORITY} to {MAX_USER_PRIORITY}"
-        raise UsageError("usage", problem, hint=hint)
-
-
-def _assumed_priority(
-    question: PreemptQuestion, pod: Pod, snapshot: Snapshot
-) -> RaisePriority | None:
-    """Return the edit that gives the pod the priority of the question; None if it has none."""
-    if question.priority is not None:
-        return priority_edit(priority_of_value(pod, question.priority, snapshot), pod)
-    if name := question.priority_class:
-        stored = snapshot.get(PriorityClass, name)
-        value = stored.value if stored else SYSTEM_PRIORITIES[name]
-        return priority_edit(Priority(value, name), pod)
-    return None
 
 
 def _investigate(attempt: Attempt, trials: PriorityTrials, *, with_fixes: bool) -> Investigation:

@@ -26,7 +26,8 @@ from kschedx.answers.nodes.each_node import CaseRunner
 from kschedx.answers.nodes.failure import FailurePlan, selects_zone, simulate_failure
 from kschedx.answers.pending.pod_groups import why_group_or_queue
 from kschedx.answers.pending.why import WhyQuestion, why
-from kschedx.answers.preemption.preempt import PreemptQuestion, preempt
+from kschedx.answers.preemption.preempt import preempt
+from kschedx.answers.preemption.question import PreemptQuestion
 from kschedx.answers.question.setup import Setup
 from kschedx.answers.rollouts.maximum import RequestedMaximum, find_maximum
 from kschedx.answers.rollouts.requested_change import RequestedChange
@@ -162,7 +163,8 @@ class Tools:
     ) -> str:
         """Show whether preemption can help a Pending pod's workload, and whom it would evict.
 
-        If it cannot, name the lowest PriorityClass that would help, and what else to do.
+        If it cannot, name the lowest PriorityClass that would help, and what else to do. For
+        Volcano (also vcjob/NAME, pg/NAME), answer for the whole gang.
         """
         question = PreemptQuestion(target, namespace, priority_class, priority=priority)
         return self._answer(

@@ -69,8 +69,9 @@ def preempt(
     Says how many waiting pods of its workload would get a node, which pods would be evicted for
     them, whether those come back, and which disruption budgets break. If it cannot preempt, names
     the lowest PriorityClass that helps, or says why none does. For a job that waits for Kueue, such
-    as job/train, it names the workloads that Kueue would evict. For a workload without a Pending
-    pod, it names those that it has preempted, and whom the rollout of another priority would evict.
+    as job/train, it names the workloads that Kueue would evict. For a pod, a PodGroup or a Job of
+    Volcano, it answers for the whole gang. For a workload without a Pending pod, it names those
+    that it has preempted, and whom the rollout of another priority would evict.
 
     Examples:
       kschedx preempt prod/api-7
@@ -84,8 +85,8 @@ def preempt(
         sources, display, namespace=namespace, events=EventsToRead.ASKED, preemptor=pod or ""
     )
     # These imports are slow, and --help and usage errors do not need them.
-    from kschedx.answers.preemption.preempt import PreemptQuestion
     from kschedx.answers.preemption.preempt import preempt as build_report
+    from kschedx.answers.preemption.question import PreemptQuestion
     from kschedx.answers.question.failed_reads import require_reads_for_all_clear
     from kschedx.base.record import replace
     from kschedx.output.render.text.preempt import render_preempt

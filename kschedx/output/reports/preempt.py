@@ -30,6 +30,7 @@ from kschedx.diagnosis.topic import Topic, TopicParagraph
 from kschedx.model.cluster.wording.names import relative_name
 from kschedx.output.reports.admission import AdmissionExplanation, QuotaHolder
 from kschedx.output.reports.candidates import Shortlist
+from kschedx.output.reports.gang_preemption import GangPreemption, GangResult
 from kschedx.output.reports.preempt_dry_run import PreemptionDryRun
 from kschedx.output.reports.preempt_sentences import (
     describe_permanent_harm,
@@ -58,6 +59,12 @@ class PreemptReport(PreemptionDryRun, kw_only=True):
     """Kueue's decision, if the pod or its workload waits for admission; otherwise null.
 
     Kueue then decides whom to evict. If no pod exists yet, `pod` has the name of the workload.
+    """
+    gang: GangPreemption | None = None
+    """Volcano's decision, if the pod is Volcano's; otherwise null.
+
+    `evicted` and `nominated` are then for the whole gang, and priorities are those of PodGroups. If
+    no pod waits, `pod` has the name of the PodGroup.
     """
     priority_class: str = ""
     """The pod's PriorityClass, or the one that is assumed; empty if it has none.
@@ -113,6 +120,8 @@ class PreemptReport(PreemptionDryRun, kw_only=True):
     @property
     def solved(self) -> bool:
         """Whether all waiting pods get a node, either now or after evictions."""
+        if self.gang is not None:
+            return self.gang.is_solved
         if self.admission is not None:
             return bool(self.admission.evicts) or not self.admission.finding
         return not self.has_pending_pod or (self.gets_node and not self.helps_only_some)
@@ -120,6 +129,8 @@ class PreemptReport(PreemptionDryRun, kw_only=True):
     @property
     def has_pending_pod(self) -> bool:
         """Whether there is a pod to replay. A pod that the user has named counts as Pending."""
+        if self.gang is not None:
+            return self.gang.result is not GangResult.NOT_WAITING
         return self.recorded_victims is None
 
     def fix(self, number: int) -> Fix:
@@ -129,6 +140,9 @@ class PreemptReport(PreemptionDryRun, kw_only=True):
     @published
     def message(self) -> str:
         """The verdict, whose first sentence has the answer, such as "Yes" or "Not needed"."""
+        if self.gang is not None:
+            assumption = f"with {self._assumed_class}" if self.is_class_assumed else ""
+            return self.gang.verdict(len(self.evicted), assumption)
         if self.admission is not None:
             return self._verdict_for_kueue(self.admission)
         if self.recorded_victims is not None:
@@ -344,6 +358,9 @@ class PreemptReport(PreemptionDryRun, kw_only=True):
 
     def dry_run_paragraphs(self) -> Iterator[TopicParagraph]:
         """Yield paragraphs on the nodes that were tried, and on why evictions do not help there."""
+        if self.gang is not None:
+            yield from self.gang.paragraphs
+            return
         if self.unchecked:
             yield Topic.NOT_CHECKED, "; ".join(cause.message for cause in self.unchecked)
         may_preempt = self.eligible and self.node_count and self.has_pending_pod
@@ -365,6 +382,8 @@ class PreemptReport(PreemptionDryRun, kw_only=True):
 
     def consequence_paragraphs(self) -> Iterator[TopicParagraph]:
         """Yield paragraphs on why the node was chosen, what happens next, and what is uncertain."""
+        if self.gang is not None:  # The table of victims and the rows have said it all.
+            return
         if self.decided_by:
             yield Topic.DECIDED_BY, self.decided_by
         elif len(self.candidates) == 1:

@@ -135,6 +135,7 @@ class BatchVictim(Record):
     pod: str
     node: str
     group: str
+    """The pod's PodGroup; empty if it has none. `queue` and `by` are then empty too."""
     queue: str
     by: str
     """The Volcano action that could evict the running pod.
@@ -143,7 +144,20 @@ class BatchVictim(Record):
     in another queue.
     """
     protected_by: tuple[Cause, ...] = ()
-    """Causes that protect the pod from eviction; empty if it may be evicted."""
+    """Causes that protect the pod from eviction, in the order of the checks; empty if none does."""
+
+
+class VictimSearch(Record):
+    """Whom a batch scheduler may evict for one PodGroup, if no other group competes with it."""
+
+    obstacle: Cause | None = None
+    """What keeps evictions from helping the group, whoever the victims are; usually None."""
+    victims: tuple[BatchVictim, ...] = ()
+    """The pods that could go for the group, and those in the way of its first pod without room."""
+    is_enough: bool = False
+    """Whether the pods that may be evicted make room for the whole group."""
+    chosen_by_chance: tuple[str, ...] = ()
+    """The pods among which chance picks the victims, as "namespace/name"; empty if none."""
 
 
 class Batch(Record):
@@ -155,6 +169,8 @@ class Batch(Record):
     binds: Mapping[str, str] = field(default_factory=dict)
     """The node to which each pod is bound in this session, by pod key."""
     evictions: tuple[BatchEviction, ...] = ()
+    actions: tuple[str, ...] = ()
+    """The actions of the session, in order, such as "enqueue" and "allocate"."""
     depends_on_chance: bool = False
     """Whether the real scheduler may decide differently, because some choices are random."""
     not_modelled: tuple[str, ...] = ()

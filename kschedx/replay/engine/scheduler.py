@@ -27,7 +27,7 @@ from kschedx.replay.engine.traces import PluginResult
 
 if TYPE_CHECKING:
     from kschedx.model.api.devices import ResourceClaim
-    from kschedx.replay.engine.batch import Batch, BatchVictim
+    from kschedx.replay.engine.batch import Batch, VictimSearch
 
 
 class Ability(enum.Enum):
@@ -45,7 +45,7 @@ class Ability(enum.Enum):
     SIMULATE = "play what happens over time"
     """The engine can be used in simulations: it implements `queue`."""
     BATCH = "decide about queues and groups of pods"
-    """The engine schedules queues and PodGroups with `run_batch_session` and `victims`."""
+    """The engine schedules queues and PodGroups with `run_batch_session` and `search_victims`."""
 
 
 class Scheduler:
@@ -214,12 +214,19 @@ class Scheduler:
         """Run one scheduling session over all queues and PodGroups."""
         raise NotImplementedError
 
-    def victims(self, group: str, cluster: ClusterView) -> tuple[BatchVictim, ...]:
-        """Return the running pods whose eviction could help a pending PodGroup.
+    def search_victims(self, group: str, cluster: ClusterView) -> VictimSearch:
+        """Return whom the scheduler may evict for a waiting PodGroup, and what forbids the rest.
 
-        Each result lists the causes, if any, that protect the pod from eviction. `group` is the
-        PodGroup's "namespace/name".
+        `group` is the PodGroup's "namespace/name".
         """
+        raise NotImplementedError
+
+    def with_action(self, action: str) -> Scheduler:
+        """Return a scheduler whose sessions end with this further action, such as "preempt"."""
+        raise NotImplementedError
+
+    def with_switch_off(self, plugin: str, switch: str) -> Scheduler:
+        """Return a scheduler in which a plugin has a switch off, such as "enablePreemptable"."""
         raise NotImplementedError
 
     # Methods for engines with Ability.SIMULATE

@@ -8,7 +8,8 @@ from typing import Any
 import pytest
 
 from kschedx.answers.pending.score import score
-from kschedx.answers.preemption.preempt import PreemptQuestion, preempt
+from kschedx.answers.preemption.preempt import preempt
+from kschedx.answers.preemption.question import PreemptQuestion
 from kschedx.answers.question.setup import Setup, set_up
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.output.render.json import render_json

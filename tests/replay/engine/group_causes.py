@@ -6,14 +6,22 @@ from kschedx.replay.engine.causes.cause import Cause
 from kschedx.replay.engine.causes.evictions import (
     ActionNotConfigured,
     GroupAtMinimum,
+    GroupNotStarving,
+    NeverPreempts,
+    NoNodeEvenIfEmpty,
     NoPluginAllows,
+    NoPluginAsks,
     NoRoomForQueue,
+    NotInGroup,
     NotPreemptable,
     PluginRefuses,
     PriorityNotLower,
+    QueueAtGuarantee,
     QueueNotReclaimable,
     QueueWithinShare,
+    RuleOutlivesVictims,
     SystemPod,
+    WaitsForNominatedNode,
 )
 from kschedx.replay.engine.causes.queues import (
     ClusterFull,
@@ -123,6 +131,32 @@ GROUP_CASES: Final[list[tuple[Cause, str, str]]] = [
         NoPluginAllows(),
         "no plugin in Volcano's configuration allows the eviction",
         "no plugin allows",
+    ),
+    (NotInGroup(), "Volcano evicts only pods that have a PodGroup", "not in group"),
+    (QueueAtGuarantee("q"), "queue q would fall below its guarantee", "queue at guarantee"),
+    # what keeps a waiting group from evicting anybody
+    (GroupNotStarving(2), "its PodGroup has the 2 of its minMember already", "group not starving"),
+    (
+        NoPluginAsks(),
+        "neither gang nor priority is configured with enableJobStarving",
+        "no plugin asks",
+    ),
+    (NeverPreempts("a"), "pod a has preemptionPolicy Never", "never preempts"),
+    (
+        WaitsForNominatedNode("a", "n1"),
+        "pod a waits for its nominatedNodeName, n1",
+        "waits for nominated node",
+    ),
+    (
+        NoNodeEvenIfEmpty("a"),
+        "no node would take pod a, even after evictions",
+        "no node even if empty",
+    ),
+    (
+        RuleOutlivesVictims("a", "n1"),
+        "pod affinity or topology spread keeps pod a off n1, and Volcano does not check "
+        "those again after an eviction",
+        "rule outlives victims",
     ),
 ]
 

@@ -6,7 +6,7 @@ scheduler's decisions about all queues and groups. A `Batch` is the result of a 
 A group's `members` are its pods, and a member's `traces` have the result of each node for it.
 """
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from functools import cache, cached_property
 from itertools import chain, islice
@@ -26,6 +26,12 @@ from kschedx.advice.edits.queues import (
     RaiseWeight,
     SuspendJob,
 )
+from kschedx.advice.edits.volcano_evictions import (
+    EnableAction,
+    MakeReclaimable,
+    SettingsEdit,
+    StopProtectingGangs,
+)
 from kschedx.advice.edits.whole_resizes import with_whole_resizes
 from kschedx.advice.fix import Fix
 from kschedx.advice.harm import forbidden_reason, group_prices, groups_that_lose, prices_of
@@ -44,12 +50,17 @@ from kschedx.model.api.quantity import scheduler_amount
 from kschedx.model.api.release import Release
 from kschedx.model.api.scheduling import PriorityClass
 from kschedx.model.api.volcano import PodGroup, Queue
-from kschedx.model.cluster.scheduling.pod_groups import job_of, pods_of_job
+from kschedx.model.cluster.scheduling.pod_groups import job_of, with_created_pods
 from kschedx.model.cluster.views.cluster_view import ClusterView
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.cluster.wording.round_amounts import round_up
-from kschedx.replay.engine.batch import Batch, Group
+from kschedx.replay.engine.batch import Batch, BatchVictim, Group
 from kschedx.replay.engine.causes.cause import Cause
+from kschedx.replay.engine.causes.evictions import (
+    ActionNotConfigured,
+    GroupAtMinimum,
+    QueueNotReclaimable,
+)
 from kschedx.replay.engine.causes.neighbours import PodAntiAffinityConflict, RepelledByPod
 from kschedx.replay.engine.causes.queues import (
     ClusterFull,
@@ -72,6 +83,10 @@ _MAX_NODES: Final = 8
 """How many rejecting nodes are examined. A fix may add as many nodes, even for a small group."""
 _MAX_OTHER_GROUPS: Final = 3
 """Maximum number of other pod groups that the search tries to suspend, one at a time."""
+_MAX_EVICTION_FIXES: Final = 4
+"""Maximum number of sets of edits that the search tries in order to allow evictions."""
+_SWITCH_BY_ACTION: Final = {"preempt": "enablePreemptable", "reclaim": "enableReclaimable"}
+"""The setting that gives a plugin a say in the victims of each action."""
 
 
 @dataclass
@@ -85,6 +100,10 @@ class GroupSolver(Solver[ProposedEdits]):
     scheduler: Scheduler
     server: Release
     """The cluster's version of Kubernetes."""
+    victims: Sequence[BatchVictim] = ()
+    """The running pods in the group's way, with what protects each from eviction."""
+    only_edits: Edits = ()
+    """The one set of edits to test; empty to search for edits."""
     sessions: int = 0
     """The number of sessions that the search has replayed."""
 
@@ -95,7 +114,8 @@ class GroupSolver(Solver[ProposedEdits]):
         return fixes
 
     def proposals(self) -> Iterator[ProposedEdits]:
-        for edits in dict.fromkeys(filter(None, self._edit_sets())):
+        edit_sets = [self.only_edits] if self.only_edits else self._edit_sets()
+        for edits in dict.fromkeys(filter(None, edit_sets)):
             yield ProposedEdits(with_whole_resizes(edits, self.cluster, self.pending_pod()))
 
     def replay(self, proposed: ProposedEdits) -> Fix | None:
@@ -153,6 +173,23 @@ class GroupSolver(Solver[ProposedEdits]):
             self._priority_edits(),
         )
         yield from ((edit,) for edit in single_edits)
+        yield from islice(dict.fromkeys(self._eviction_edits()), _MAX_EVICTION_FIXES)
+
+    def _eviction_edits(self) -> Iterator[Edits]:
+        """Yield, for each pod in the group's way, the edits that lift what protects it."""
+        if self.batch.default_config_reason:  # The real settings are not known.
+            return
+        for victim in sorted(self.victims, key=lambda victim: len(victim.protected_by)):
+            edits: list[Edit] = []
+            for cause in victim.protected_by:
+                if isinstance(cause, ActionNotConfigured):
+                    edits.append(EnableAction(cause.action, self.batch.actions))
+                elif isinstance(cause, QueueNotReclaimable):
+                    edits.append(MakeReclaimable(cause.queue))
+                elif isinstance(cause, GroupAtMinimum):
+                    edits.append(StopProtectingGangs(_SWITCH_BY_ACTION[victim.by]))
+            if edits:
+                yield tuple(edits)
 
     def _member_causes(self) -> list[Cause]:
         """Return the causes that hold back single pods of the group, whatever the node."""
@@ -293,14 +330,18 @@ class GroupSolver(Solver[ProposedEdits]):
             waiting = (self.cluster.waiting.get(member.pod) for member in self.group.members)
             changed = [edit.apply_to_pod(view.pod) for view in waiting if view is not None]
             cluster = cluster.with_objects(changed)
-        batch = self._run_session(cluster)
+        scheduler = self.scheduler
+        for edit in edits:
+            if isinstance(edit, SettingsEdit):
+                scheduler = edit.apply_to_scheduler(scheduler)
+        batch = self._run_session(cluster, scheduler)
         group = batch.groups.get(self.group.key)
         if group is None:
             return None
         if not group.members and group.phase == "Inqueue":
             # The job creates its pods now; they are scheduled in the next session.
-            cluster_with_pods = self._with_created_pods(cluster)
-            return None if cluster_with_pods is None else self._run_session(cluster_with_pods)
+            with_pods = with_created_pods(self.group.key, cluster, self.server)
+            return None if with_pods is None else self._run_session(with_pods, scheduler)
         return batch
 
     def _outcome_in(self, batch: Batch) -> Outcome:
@@ -316,8 +357,11 @@ class GroupSolver(Solver[ProposedEdits]):
             for member in group.members
             if member.pod in self.cluster.waiting or member.pod not in existing_pods
         ]
+        # Evictions within the group give it no further pod.
+        own_pods = {member.pod for member in group.members}
         evicts_for_group = any(
-            eviction.for_pod == member.pod for eviction in batch.evictions for member in waiting
+            eviction.for_pod in own_pods and eviction.pod not in own_pods
+            for eviction in batch.evictions
         )
         placed = [
             member
@@ -342,20 +386,10 @@ class GroupSolver(Solver[ProposedEdits]):
             nodes=tuple(dict.fromkeys(member.node for member in placed)),
         )
 
-    def _run_session(self, cluster: ClusterView) -> Batch:
+    def _run_session(self, cluster: ClusterView, scheduler: Scheduler) -> Batch:
         stop_if_out_of_work()
         self.sessions += 1
-        return self.scheduler.run_batch_session(cluster)
-
-    def _with_created_pods(self, cluster: ClusterView) -> ClusterView | None:
-        """Return the cluster with the group admitted and its pods created; None without a job."""
-        group = cluster.snapshot.all(PodGroup)[self.group.key]
-        job = job_of(group, cluster.snapshot)
-        if job is None:
-            return None
-        admitted = replace(group, status=replace(group.status, phase="Inqueue"))
-        pods = pods_of_job(job, group, cluster.snapshot, self.server)
-        return cluster.with_objects([admitted, *pods])
+        return scheduler.run_batch_session(cluster)
 
 
 def _raise_queue_amounts(

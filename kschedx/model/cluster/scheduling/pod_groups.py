@@ -30,6 +30,7 @@ from kschedx.model.api.volcano import (
 )
 from kschedx.model.cluster.mutations.new_pod import admit_pod
 from kschedx.model.cluster.scheduling.accounting import pod_requests
+from kschedx.model.cluster.views.cluster_view import ClusterView
 from kschedx.model.cluster.views.pod_view import PodView
 from kschedx.model.snapshot.admission.admit import Admission
 from kschedx.model.snapshot.snapshot import Snapshot
@@ -143,6 +144,33 @@ def job_of(group: PodGroup, snapshot: Snapshot) -> VolcanoJob | None:
     if owner is None or owner.kind != VOLCANO_JOB_KIND:
         return None
     return snapshot.get(VolcanoJob, f"{group.namespace}/{owner.name}")
+
+
+def gang_name(group: PodGroup, namespace: str = "") -> str:
+    """Return the PodGroup as users know it, such as "Volcano Job ml/train". `namespace` is omitted.
+
+    The name of a PodGroup that has an owner is generated, so the owner's is used.
+    """
+    owner = group.metadata.controller
+    kind, name = (owner.kind, owner.name) if owner else (PodGroup.kind_name, group.name)
+    kind = "Volcano Job" if kind == VOLCANO_JOB_KIND else kind.partition(".")[0]
+    return f"{kind} {name}" if group.namespace == namespace else f"{kind} {group.namespace}/{name}"
+
+
+def minimum_field(group: PodGroup) -> str:
+    """Return the field in which users set how many pods the PodGroup needs."""
+    owner = group.metadata.controller
+    return "minAvailable" if owner and owner.kind == VOLCANO_JOB_KIND else "minMember"
+
+
+def with_created_pods(key: str, cluster: ClusterView, server: Release) -> ClusterView | None:
+    """Return the cluster with a PodGroup admitted and its pods created; None if it has no Job."""
+    group = cluster.snapshot.all(PodGroup)[key]
+    job = job_of(group, cluster.snapshot)
+    if job is None:
+        return None
+    admitted = replace(group, status=replace(group.status, phase="Inqueue"))
+    return cluster.with_objects([admitted, *pods_of_job(job, group, cluster.snapshot, server)])
 
 
 def group_of_job(job: VolcanoJob, snapshot: Snapshot) -> PodGroup | None:

@@ -57,7 +57,8 @@ def _tone(report: PreemptReport) -> Tone:
     """Return how good or bad the verdict is, which gives its colour."""
     if not report.has_pending_pod:
         return Tone.WAITS if report.bystander_effects else Tone.NEUTRAL
-    if report.may_lack_blocking_pods:
+    gang = report.gang
+    if report.may_lack_blocking_pods or (gang and (gang.is_in_doubt or gang.broken_gangs)):
         return Tone.WAITS
     if report.solved:  # the evictions may still leave other workloads short of pods
         return Tone.WAITS if report.bystander_effects else Tone.RIGHT
@@ -67,7 +68,7 @@ def _tone(report: PreemptReport) -> Tone:
 
 def _describe_replay(report: PreemptReport) -> str:
     """Return the sentence that names the scheduler or the version of Kueue that was replayed."""
-    if not report.has_pending_pod and report.outcome is None:
+    if not (report.has_pending_pod or report.outcome or report.gang):
         return "Nothing was replayed."
     if (admission := report.admission) is None:
         return f"Replayed with {report.scheduler_name}."

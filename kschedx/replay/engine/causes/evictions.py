@@ -39,6 +39,8 @@ class QueueWithinShare(Cause):
     code = "queue-within-share"
     fixed_sentence = "queue {queue} has no more than it deserves"
     queue: str
+    field: str = "weight"
+    """The queue's field that decides its share: "weight" or "deserved"."""
 
 
 class SystemPod(Cause):
@@ -85,6 +87,8 @@ class NoRoomForQueue(Cause):
     code = "no-room-for-queue"
     fixed_sentence = "queue {queue} may not take room from others: it would exceed its share"
     queue: str
+    field: str = "weight"
+    """The queue's field that sets the limit: "weight", "deserved" or "capability"."""
 
 
 class PluginRefuses(Cause):
@@ -100,3 +104,70 @@ class NoPluginAllows(Cause):
 
     code = "no-plugin-allows"
     fixed_sentence = "no plugin in Volcano's configuration allows the eviction"
+
+
+class NotInGroup(Cause):
+    """The running pod has no PodGroup, for example because another scheduler has placed it."""
+
+    code = "not-in-group"
+    fixed_sentence = "Volcano evicts only pods that have a PodGroup"
+
+
+class QueueAtGuarantee(Cause):
+    """Evicting the pod would take its queue below the queue's `guarantee`."""
+
+    code = "queue-at-guarantee"
+    fixed_sentence = "queue {queue} would fall below its guarantee"
+    queue: str
+
+
+class GroupNotStarving(Cause):
+    """The waiting pods are beyond their PodGroup's minMember, and nothing is evicted for those."""
+
+    code = "group-not-starving"
+    fixed_sentence = "its PodGroup has the {min_member} of its minMember already"
+    min_member: int
+
+
+class NoPluginAsks(Cause):
+    """Volcano evicts only for jobs that a plugin calls starving, and no configured plugin does."""
+
+    code = "no-plugin-asks"
+    fixed_sentence = "neither gang nor priority is configured with enableJobStarving"
+
+
+class NeverPreempts(Cause):
+    """A waiting pod of the PodGroup has the preemptionPolicy Never."""
+
+    code = "never-preempts"
+    fixed_sentence = "pod {pod} has preemptionPolicy Never"
+    pod: str
+
+
+class WaitsForNominatedNode(Cause):
+    """A waiting pod does not preempt again while it has a nominated node."""
+
+    code = "waits-for-nominated-node"
+    fixed_sentence = "pod {pod} waits for its nominatedNodeName, {node}"
+    pod: str
+    node: str
+
+
+class NoNodeEvenIfEmpty(Cause):
+    """Every node would reject a waiting pod of the PodGroup even after all possible evictions."""
+
+    code = "no-node-even-if-empty"
+    fixed_sentence = "no node would take pod {pod}, even after evictions"
+    pod: str
+
+
+class RuleOutlivesVictims(Cause):
+    """A pod's affinity or spread rejects the node, and Volcano does not check that again."""
+
+    code = "rule-outlives-victims"
+    fixed_sentence = (
+        "pod affinity or topology spread keeps pod {pod} off {node}, and Volcano does not check "
+        "those again after an eviction"
+    )
+    pod: str
+    node: str

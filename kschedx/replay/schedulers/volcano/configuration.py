@@ -15,7 +15,7 @@ from collections.abc import Mapping
 from typing import Any, Final
 
 from kschedx.base.errors import KschedxError
-from kschedx.base.record import Record, field
+from kschedx.base.record import Record, field, replace
 from kschedx.base.similar import closest_names, did_you_mean
 from kschedx.model.api.convert import BOOLEAN_WORDS
 from kschedx.model.api.core import ConfigMap
@@ -163,6 +163,16 @@ class VolcanoConfiguration(Record):
                 if plugin.name == name:
                     return plugin
         return None
+
+    def with_switch_off(self, name: str, switch: Switch) -> VolcanoConfiguration:
+        """Return the configuration in which the plugin with this name has `switch` off."""
+
+        def changed(plugin: PluginOption) -> PluginOption:
+            if plugin.name != name:
+                return plugin
+            return replace(plugin, switches={**plugin.switches, switch: False})
+
+        return replace(self, tiers=tuple(tuple(map(changed, tier)) for tier in self.tiers))
 
     def arguments_of(self, action: str) -> Arguments:
         return self.arguments.get(action, Arguments())

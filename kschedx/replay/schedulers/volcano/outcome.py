@@ -132,6 +132,7 @@ def batch_of(session: Session, closing: WrittenStatuses, queues: dict[str, Queue
             BatchEviction(task.key, reason, for_task.key if for_task is not None else "")
             for task, reason, for_task in session.evictions
         ),
+        actions=session.configuration.actions,
         depends_on_chance=session.depends_on_chance,
         not_modelled=(*session.configuration.not_modelled, *unmodelled_features),
         unmodelled_blocking_features=(

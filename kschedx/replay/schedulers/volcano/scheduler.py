@@ -23,7 +23,7 @@ from kschedx.model.cluster.views.cluster_view import ClusterView
 from kschedx.model.cluster.views.pod_view import PodView
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.engine.attempt import Attempt
-from kschedx.replay.engine.batch import Batch, BatchVictim, GroupMember
+from kschedx.replay.engine.batch import Batch, GroupMember, VictimSearch
 from kschedx.replay.engine.causes.cause import Cause, SnapshotLacks
 from kschedx.replay.engine.causes.never_tried import SchedulerNotServed, SchedulingGated
 from kschedx.replay.engine.causes.queues import GroupMissing
@@ -36,11 +36,15 @@ from kschedx.replay.schedulers.volcano.actions.enqueue import enqueue
 from kschedx.replay.schedulers.volcano.actions.preempt import preempt
 from kschedx.replay.schedulers.volcano.actions.reclaim import reclaim
 from kschedx.replay.schedulers.volcano.closing import WrittenStatuses, close_session
-from kschedx.replay.schedulers.volcano.configuration import KUBERNETES_RELEASE, VolcanoConfiguration
+from kschedx.replay.schedulers.volcano.configuration import (
+    KUBERNETES_RELEASE,
+    Switch,
+    VolcanoConfiguration,
+)
 from kschedx.replay.schedulers.volcano.jobs import group_of
 from kschedx.replay.schedulers.volcano.outcome import batch_of, queue_states
 from kschedx.replay.schedulers.volcano.session import Session
-from kschedx.replay.schedulers.volcano.victims import victims_for
+from kschedx.replay.schedulers.volcano.victims import search_victims
 
 ACTIONS: Final[dict[str, Callable[[Session], None]]] = {
     "enqueue": enqueue,
@@ -114,11 +118,17 @@ class VolcanoScheduler(Scheduler):
         except CycleError as error:
             raise self._failure(error) from error
 
-    def victims(self, group: str, cluster: ClusterView) -> tuple[BatchVictim, ...]:
-        """Return the pods whose eviction could help the PodGroup with the key `group`."""
+    def search_victims(self, group: str, cluster: ClusterView) -> VictimSearch:
         session = Session(cluster, self.configuration)
         job = session.jobs.get(group)
-        return () if job is None else tuple(victims_for(session, job))
+        return VictimSearch() if job is None else search_victims(session, job)
+
+    def with_action(self, action: str) -> Scheduler:
+        actions = (*self.configuration.actions, action)
+        return VolcanoScheduler(replace(self.configuration, actions=actions))
+
+    def with_switch_off(self, plugin: str, switch: str) -> Scheduler:
+        return VolcanoScheduler(self.configuration.with_switch_off(plugin, Switch(switch)))
 
     def session(
         self,

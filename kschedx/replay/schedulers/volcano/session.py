@@ -137,6 +137,11 @@ class Session(SessionState):
                     return plugin
         return None
 
+    def plugins_by_tier(self, callback: str) -> list[list[VolcanoPlugin]]:
+        """Return the plugins of each tier that have this callback enabled."""
+        # The callbacks are bound methods, so `__self__` is the plugin.
+        return [[method.__self__ for method in tier] for tier in self._callbacks_by_tier[callback]]
+
     # Order. The methods that end in `_before` return whether `left` is processed before `right`.
     # If no plugin prefers either, the older one generally goes first.
 

@@ -72,6 +72,11 @@ class Statement:
         self.session = session
         self._steps: list[_Step] = []
 
+    @property
+    def victims(self) -> list[Task]:
+        """The tasks that the steps so far evict."""
+        return [step.task for step in self._steps if step.status is TaskStatus.RELEASING]
+
     def evict(self, task: Task, reason: str, for_task: Task | None = None) -> None:
         """Evict `task` to make room for `for_task`. `reason` is the name of the evicting action."""
         set_status(self.session, task, TaskStatus.RELEASING)

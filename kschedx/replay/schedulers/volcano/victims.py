@@ -1,139 +1,243 @@
-"""Explain which pods Volcano could evict for a waiting PodGroup, and what protects the others.
+"""Explain which pods Volcano could evict for a waiting PodGroup, and what forbids the rest.
 
-It answers "why does my high-priority job not preempt anything?". The search follows the rules of
-two actions: `preempt` evicts pods of the same queue, and `reclaim` evicts pods of other queues.
-Each pod that cannot be evicted is reported with the first rule that protects it. In Volcano's
+It answers "why does my high-priority job not preempt anything?". Two actions evict: `preempt` takes
+pods of the same queue, and `reclaim` pods of other queues. Each is run for this one job, pod by
+pod, up to the first pod that gets no room. The rules are then asked in that state, because the
+earlier pods have changed it: they have used up a share, or a gang's last spare pod. In Volcano's
 terms, a PodGroup is a "job" and a pod is a "task".
 """
 
 from collections.abc import Iterator, Sequence
+from itertools import islice
+from typing import Final
 
-from kschedx.replay.engine.batch import BatchVictim
+from kschedx.base.record import replace
+from kschedx.replay.engine.batch import BatchVictim, VictimSearch
 from kschedx.replay.engine.causes.cause import Cause
 from kschedx.replay.engine.causes.evictions import (
     ActionNotConfigured,
-    GroupAtMinimum,
-    NoPluginAllows,
-    NoRoomForQueue,
-    NotPreemptable,
-    PluginRefuses,
-    PriorityNotLower,
-    QueueNotReclaimable,
-    QueueWithinShare,
-    SystemPod,
+    GroupNotStarving,
+    NeverPreempts,
+    NoNodeEvenIfEmpty,
+    NoPluginAsks,
+    NotInGroup,
+    RuleOutlivesVictims,
+    WaitsForNominatedNode,
 )
+from kschedx.replay.engine.causes.queues import QueueNotOpen, QueueShareExceeded
+from kschedx.replay.engine.plugin import CycleError
 from kschedx.replay.schedulers.volcano.actions import preempt, reclaim
 from kschedx.replay.schedulers.volcano.configuration import GANG_ACTION_PREFIX
+from kschedx.replay.schedulers.volcano.heap import Heap
 from kschedx.replay.schedulers.volcano.jobs import EVICTABLE_STATUSES, JobInfo, Task
 from kschedx.replay.schedulers.volcano.nodes import NodeInfo
-from kschedx.replay.schedulers.volcano.placing import is_unresolvable
-from kschedx.replay.schedulers.volcano.plugin import SWITCHES, VolcanoPlugin, defines_callback
+from kschedx.replay.schedulers.volcano.placing import NodeSearch, filter_for_eviction
+from kschedx.replay.schedulers.volcano.protections import EvictionRules
 from kschedx.replay.schedulers.volcano.session import Session
+from kschedx.replay.schedulers.volcano.statement import Statement
+
+_MAX_TIED_NODES: Final = 4
+"""The number of equally good nodes whose victims are listed for one task."""
+_RULES_PREPARED_ONCE: Final = ("InterPodAffinity", "PodTopologySpread")
+"""The filters that still count a pod after the preempt action has evicted it."""
 
 
-def victims_for(session: Session, job: JobInfo) -> Iterator[BatchVictim]:
-    """Yield the pods that might be evicted to make room for the job's next pod.
+def search_victims(session: Session, job: JobInfo) -> VictimSearch:
+    """Return whom the two actions may evict for the job. `session` must not have run an action."""
+    tasks = [task for task in job.ungated_pending_tasks() if not task.best_effort]
+    if not tasks:
+        return VictimSearch()
+    if not session.job_starving(job):
+        return VictimSearch(GroupNotStarving(job.min_available) if job.ready else NoPluginAsks())
+    configured = session.configuration.actions
+    actions = [
+        action
+        for action in (preempt.ACTION_NAME, reclaim.ACTION_NAME)
+        # gangpreempt and gangreclaim are not modelled, so the fate of their victims is unknown.
+        if f"{GANG_ACTION_PREFIX}{action}" not in configured
+    ]
+    actions.sort(key=lambda name: configured.index(name) if name in configured else len(configured))
+    searches = []
+    for action in actions:
+        search = _ActionRun(session, job, action).search(tasks)
+        if search.is_enough:
+            return search
+        searches.append(search)
+    # Both actions list the pods that have no PodGroup.
+    victims = {victim.pod: victim for search in searches for victim in search.victims}
+    obstacle = next((search.obstacle for search in searches if search.obstacle), None)
+    return VictimSearch(obstacle, tuple(victims[key] for key in session.tasks if key in victims))
 
-    Only nodes on which that pod could run are searched. If a rule protects a pod from eviction, the
-    pod is yielded with that rule. `session` must not have run any action yet.
-    """
-    # The job's next pod is the first pending one that has requests and no scheduling gate.
-    task = next(
-        (member for member in job.pending_tasks() if not member.gated and not member.best_effort),
-        None,
+
+class _ActionRun:
+    """A run of one evicting action for one job, which is undone in the end."""
+
+    def __init__(self, session: Session, job: JobInfo, action: str) -> None:
+        self._session = session
+        self._job = job
+        self._action = action
+        self._rules = EvictionRules(session, action)
+        self._node_search = NodeSearch(session, filter_for_eviction)
+        self._statement = Statement(session)
+
+    def search(self, tasks: Sequence[Task]) -> VictimSearch:
+        """Evict for these tasks of the job until it could start. The action need not be enabled."""
+        session = self._session
+        is_enabled = self._action in session.configuration.actions
+        remaining = Heap(session.task_before, tasks)
+        by_chance: dict[str, None] = {}
+        failure = None
+        while remaining and session.job_starving(self._job):
+            task = remaining.pop()
+            choices = self._victims_left_to_chance(task) if is_enabled else []
+            if self._make_room(task):
+                by_chance |= dict.fromkeys(victim.key for victim in choices)
+            elif failure is None:
+                self._restore_undone_victims()
+                failure = self._explain_failure(task)
+        is_enough = session.job_pipelined(self._job)
+        victims = [self._as_victim(victim, ()) for victim in self._statement.victims]
+        self._statement.discard()
+        self._restore_undone_victims()
+
+        obstacle = None
+        if failure is not None and not is_enough:
+            evictable = {victim.pod for victim in victims}
+            victims += (victim for victim in failure.victims if victim.pod not in evictable)
+            obstacle = failure.obstacle
+        if not is_enabled:
+            return VictimSearch(obstacle, tuple(map(self._protected_by_configuration, victims)))
+        return VictimSearch(obstacle, tuple(victims), is_enough, tuple(by_chance))
+
+    def _make_room(self, task: Task) -> bool:
+        arguments = self._session, self._node_search, self._statement, task
+        if self._action == preempt.ACTION_NAME:
+            return preempt.preempt_for_task(*arguments, within_job=False)
+        return reclaim.reclaim_for_task(*arguments)
+
+    def _restore_undone_victims(self) -> None:
+        """Show the filters those pods again whose eviction was undone. Volcano forgets them."""
+        for task in self._session.tasks.values():
+            if task.last is not None and task.status in EVICTABLE_STATUSES:
+                self._session.kube_view.restore(task.view, task.node)
+                task.last = None
+
+    def _usable_nodes(self, task: Task) -> list[NodeInfo]:
+        """Return the nodes that are large enough for the task, and do not reject it for good."""
+        session = self._session
+        if session.pre_predicate_rejection(task) is not None:
+            return []
+        nodes, _ = self._node_search.find_nodes(task, list(session.nodes.values()))
+        return [node for node in nodes if task.request.fits_within(node.allocatable)]
+
+    # Why a task gets no room
+
+    def _explain_failure(self, task: Task) -> VictimSearch:
+        """Return what keeps the action from making room for the task."""
+        session = self._session
+        if task.never_preempts:
+            return VictimSearch(NeverPreempts(task.key))
+        refusal = session.why_not_allocatable(session.queues[self._job.queue], task)
+        if isinstance(refusal, QueueNotOpen):
+            return VictimSearch(refusal)
+        nodes = [node for node in self._usable_nodes(task) if _fits_if_emptied(task, node)]
+        if not nodes:
+            return VictimSearch(NoNodeEvenIfEmpty(task.key))
+        if self._action == preempt.ACTION_NAME and preempt.waits_for_nominated_node(session, task):
+            nominated = task.view.pod.status.nominated_node_name
+            return VictimSearch(WaitsForNominatedNode(task.key, nominated))
+
+        shortages = refusal.shortages if isinstance(refusal, QueueShareExceeded) else ()
+        scarce_in_queue = {shortage.resource for shortage in shortages}
+        victims: list[BatchVictim] = []
+        obstacle: Cause | None = None
+        for node in nodes:
+            on_node = list(self._pods_in_way(task, node, scarce_in_queue))
+            victims += on_node
+            verdicts = session.predicate_rejections(task, node)
+            has_lasting_rule = any(verdict.plugin in _RULES_PREPARED_ONCE for verdict in verdicts)
+            if has_lasting_rule and any(not victim.protected_by for victim in on_node):
+                obstacle = obstacle or RuleOutlivesVictims(task.key, node.name)
+        return VictimSearch(obstacle, tuple(victims))
+
+    def _pods_in_way(
+        self, task: Task, node: NodeInfo, scarce_in_queue: set[str]
+    ) -> Iterator[BatchVictim]:
+        """Yield the node's pods that hold what the task lacks, each with what protects it."""
+        scarce = scarce_in_queue.union(node.lacking_resources(task.request))
+        is_rejected = bool(self._session.predicate_rejections(task, node))
+        others = [
+            other
+            for other in node.tasks.values()
+            if other.job is not self._job and other.status in EVICTABLE_STATUSES
+        ]
+        in_way = [other for other in others if is_rejected or scarce & set(other.request.names)]
+        for victim, causes in self._rules.protections(task, node, in_way):
+            yield self._as_victim(victim, causes)
+        # A pod without a PodGroup is to blame only if the others would not free enough.
+        if not node.fits_without(task.request, (other for other in others if other.job)):
+            for other in in_way:
+                if other.job is None and not _belongs_to_node(other):
+                    yield BatchVictim(other.key, node.name, "", "", "", (NotInGroup(),))
+
+    def _as_victim(self, victim: Task, causes: tuple[Cause, ...]) -> BatchVictim:
+        job = victim.job
+        assert job is not None
+        return BatchVictim(victim.key, victim.node, job.key, job.queue, self._action, causes)
+
+    def _protected_by_configuration(self, victim: BatchVictim) -> BatchVictim:
+        """Return the victim as it is while the configuration lacks the action."""
+        if not victim.group:
+            return victim
+        causes = ActionNotConfigured(self._action), *victim.protected_by
+        return replace(victim, protected_by=causes)
+
+    # What chance decides
+
+    def _victims_left_to_chance(self, task: Task) -> list[Task]:
+        """Return the pods among which chance picks the task's victims; empty if it has no part.
+
+        Volcano goes through nodes and pods in the order of Go's maps. That decides among equally
+        good nodes, and which pods of a node a plugin counts as spare.
+        """
+        choices = list(islice(self._choices(task), _MAX_TIED_NODES))
+        different = {frozenset(choice) for on_node in choices for choice in on_node}
+        if len(different) <= 1:
+            return []
+        return [victim for on_node in choices for choice in on_node for victim in choice]
+
+    def _choices(self, task: Task) -> Iterator[list[list[Task]]]:
+        """Yield the sets of victims that are possible on each node that the action may take."""
+        session = self._session
+        nodes = self._usable_nodes(task)
+        scores = dict.fromkeys((node.name for node in nodes), 0.0)
+        if self._action == preempt.ACTION_NAME and not preempt.compares_dry_runs(session):
+            try:
+                scores = session.scores(task, nodes)
+            except CycleError:
+                return
+        best_score = None
+        for node in sorted(nodes, key=lambda node: -scores[node.name]):
+            if best_score not in (None, scores[node.name]):
+                return
+            if on_node := self._rules.possible_victim_sets(task, node):
+                best_score = scores[node.name]
+                yield on_node
+
+
+def _belongs_to_node(task: Task) -> bool:
+    """Return whether the task is the pod of a DaemonSet or a static pod."""
+    controller = task.view.pod.metadata.controller
+    return controller is not None and controller.kind in ("DaemonSet", "Node")
+
+
+def _fits_if_emptied(task: Task, node: NodeInfo) -> bool:
+    """Return whether the task fits beside the node's own pods and the others of its job."""
+    movable = (
+        other
+        for other in node.tasks.values()
+        if other.status in EVICTABLE_STATUSES
+        and other.job is not task.job
+        and not _belongs_to_node(other)
     )
-    if task is None or session.pre_predicate_rejection(task) is not None:
-        return  # no pod waits, or it is rejected on all nodes whatever is evicted
-    # `why_cannot_reclaim` returns why the queue may not evict the pods of other queues, if it may
-    # not.
-    may_reclaim = session.why_cannot_reclaim(session.queues[job.queue], task) is None
-    for node in session.nodes.values():
-        if is_unresolvable(session.predicate_rejections(task, node)):
-            continue
-        same_queue, other_queues = _tasks_of_other_jobs(node, job)
-        for action, callback, tasks in (
-            (preempt.ACTION_NAME, "preemptable", same_queue),
-            (reclaim.ACTION_NAME, "reclaimable", other_queues),
-        ):
-            if f"{GANG_ACTION_PREFIX}{action}" in session.configuration.actions:
-                # gangpreempt and gangreclaim are not modelled, so these pods' fate is unknown.
-                continue
-            candidates = [other for other in tasks if _may_evict(session, task, other, action)]
-            evictable_uids = {other.uid for other in session.victims(callback, task, candidates)}
-            for victim in tasks:
-                causes: tuple[Cause, ...] = ()
-                if action not in session.configuration.actions:
-                    causes = (ActionNotConfigured(action),)
-                elif action == reclaim.ACTION_NAME and not may_reclaim and victim in candidates:
-                    causes = (NoRoomForQueue(job.queue),)
-                elif victim.uid not in evictable_uids:
-                    causes = (_why_protected(session, task, victim, action, candidates),)
-                assert victim.job is not None
-                yield BatchVictim(
-                    victim.key, node.name, victim.job.key, victim.job.queue, action, causes
-                )
-
-
-def _tasks_of_other_jobs(node: NodeInfo, job: JobInfo) -> tuple[list[Task], list[Task]]:
-    """Return the node's bound or running tasks of other jobs, split by their queue.
-
-    The first list has the tasks in the queue of `job`, and the second has those in other queues.
-    """
-    same_queue: list[Task] = []
-    other_queues: list[Task] = []
-    for task in node.tasks.values():
-        if task.job is None or task.job is job or task.status not in EVICTABLE_STATUSES:
-            continue
-        if task.job.queue == job.queue:
-            same_queue.append(task)
-        else:
-            other_queues.append(task)
-    return same_queue, other_queues
-
-
-def _may_evict(session: Session, task: Task, victim: Task, action: str) -> bool:
-    """Return whether the victim passes the action's own checks, before any plugin is asked."""
-    if action == preempt.ACTION_NAME:
-        return preempt.may_evict(task, victim, within_job=False)
-    return reclaim.may_evict(session, task, victim)
-
-
-def _why_protected(
-    session: Session, task: Task, victim: Task, action: str, candidates: Sequence[Task]
-) -> Cause:
-    """Return the cause for the first rule that keeps `action` from evicting `victim` for `task`.
-
-    `candidates` are all the tasks on the victim's node that the plugins were asked about.
-    """
-    victim_job = victim.job
-    job = task.job
-    assert victim_job is not None
-    assert job is not None
-    if not victim.preemptable:
-        return NotPreemptable()
-    if action == reclaim.ACTION_NAME and not session.queues[victim_job.queue].spec.reclaimable:
-        return QueueNotReclaimable(victim_job.queue)
-    callback = "preemptable" if action == preempt.ACTION_NAME else "reclaimable"
-    cause_by_plugin: dict[str, Cause] = {
-        "conformance": SystemPod(),
-        "priority": PriorityNotLower(victim_job.priority, job.priority),
-        "gang": GroupAtMinimum(victim_job.key, victim_job.min_available),
-        "proportion": QueueWithinShare(victim_job.queue),
-        "capacity": QueueWithinShare(victim_job.queue),
-    }
-    for plugin in _victim_plugins(session, callback):
-        allowed = getattr(plugin, callback)(task, candidates)
-        if allowed is not None and victim not in allowed:
-            return cause_by_plugin.get(plugin.name, PluginRefuses(plugin.name))
-    return NoPluginAllows()
-
-
-def _victim_plugins(session: Session, callback: str) -> Iterator[VolcanoPlugin]:
-    """Yield the plugins that have this callback enabled, in the configured order."""
-    switch = SWITCHES[callback]
-    for tier in session.tiers:
-        for plugin in tier:
-            option = session.configuration.plugin(plugin.name)
-            is_enabled = option is not None and (switch is None or option.enabled(switch))
-            if is_enabled and defines_callback(plugin, callback):
-                yield plugin
+    return node.fits_without(task.request, movable)

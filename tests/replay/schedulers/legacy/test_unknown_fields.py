@@ -7,7 +7,8 @@ import pytest
 from kschedx.answers.manifests.check import check
 from kschedx.answers.pending.score import score
 from kschedx.answers.pending.why import WhyQuestion, why
-from kschedx.answers.preemption.preempt import PreemptQuestion, preempt
+from kschedx.answers.preemption.preempt import preempt
+from kschedx.answers.preemption.question import PreemptQuestion
 from kschedx.answers.question.setup import Setup
 from kschedx.answers.rollouts.upgrade import simulate_upgrade
 from kschedx.changes.deploy.manifests.plan import ManifestChange

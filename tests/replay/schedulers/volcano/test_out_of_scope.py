@@ -46,11 +46,12 @@ def test_unmodelled_feature_is_named(objects: list[Object], configuration: str, 
 
 
 def test_pods_that_a_gang_action_may_evict_are_not_called_safe() -> None:
-    cluster = cluster_of([node("n1"), queue("q"), *gang("runs", "3", on="n1"), *BIG])
+    cluster = cluster_of([node("n1"), queue("q"), *gang("runs", "3", on="n1"), *gang("big", "2")])
+    tiers = "tiers: [{plugins: [{name: gang}]}]"
 
     def victims(actions: str) -> list[str]:
-        scheduler = VolcanoScheduler(parse_text(f'actions: "{actions}"'))
-        return [victim.pod for victim in scheduler.victims("ml/big", cluster)]
+        scheduler = VolcanoScheduler(parse_text(f'actions: "{actions}"\n{tiers}'))
+        return [victim.pod for victim in scheduler.search_victims("ml/big", cluster).victims]
 
     assert victims("allocate") == ["ml/runs-worker-0"]
     assert victims("allocate, gangpreempt") == []

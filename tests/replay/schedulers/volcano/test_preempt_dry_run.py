@@ -76,11 +76,11 @@ def test_a_node_that_needs_no_victim_is_no_candidate() -> None:
 def test_no_plugin_is_blamed_if_none_chooses_victims() -> None:
     configuration = parse_text(
         "actions: enqueue, allocate, preempt\n"
-        "tiers: [{plugins: [{name: predicates}, {name: proportion}]}]"
+        "tiers: [{plugins: [{name: gang, enablePreemptable: false}, {name: proportion}]}]"
     )
     pods = *running("a", "n1", ("4", 0, LATE)), *gang("urgent", "4")
     cluster = cluster_of([queue("q"), node("n1"), *pods])
 
-    (victim,) = VolcanoScheduler(configuration).victims("ml/urgent", cluster)
+    (victim,) = VolcanoScheduler(configuration).search_victims("ml/urgent", cluster).victims
 
     assert [cause.code for cause in victim.protected_by] == ["no-plugin-allows"]

@@ -70,7 +70,7 @@ def _preempt_other_jobs(
     """Evict pods of other jobs for these tasks. Undo it all unless the job can then start."""
     statement = Statement(session)
     while session.job_starving(job) and tasks:
-        _preempt_for_task(session, search, statement, tasks.pop(), within_job=False)
+        preempt_for_task(session, search, statement, tasks.pop(), within_job=False)
     statement.commit_if_pipelined(job)
 
 
@@ -79,7 +79,7 @@ def _preempt_within_job(session: Session, search: NodeSearch, job: JobInfo) -> N
     tasks = Heap(session.task_before, job.ungated_pending_tasks())
     while tasks:
         statement = Statement(session)
-        if not _preempt_for_task(session, search, statement, tasks.pop(), within_job=True):
+        if not preempt_for_task(session, search, statement, tasks.pop(), within_job=True):
             statement.discard()
             break
         statement.commit()
@@ -108,14 +108,14 @@ def may_evict(preemptor: Task, victim: Task, *, within_job: bool) -> bool:
     return victim_job is not preemptor_job and victim_job.queue == preemptor_job.queue
 
 
-def _preempt_for_task(
+def preempt_for_task(
     session: Session, search: NodeSearch, statement: Statement, task: Task, *, within_job: bool
 ) -> bool:
     """Try to reserve room for one task by evicting others, and return whether that succeeded.
 
     The steps are added to `statement`. With `within_job`, the victims are tasks of the same job.
     """
-    if task.never_preempts or _waits_for_nominated_node(session, task):
+    if task.never_preempts or waits_for_nominated_node(session, task):
         return False
     if session.pre_predicate_rejection(task) is not None:
         return False
@@ -129,13 +129,18 @@ def _preempt_for_task(
         ]
         return session.victims("preemptable", task, candidates)
 
-    arguments = session.configuration.arguments_of(ACTION_NAME)
-    if arguments.boolean("enableTopologyAwarePreemption", default=False):
+    if compares_dry_runs(session):
         return _preempt_by_dry_run(statement, task, nodes, allowed_victims)
     for node in nodes_sorted_by_score(session, task, nodes, _candidate_node_test(session, task)):
         if _preempt_on_node(session, statement, task, node, allowed_victims(node)):
             return True
     return False
+
+
+def compares_dry_runs(session: Session) -> bool:
+    """Return whether the action chooses the node by dry runs, and not by its score."""
+    arguments = session.configuration.arguments_of(ACTION_NAME)
+    return arguments.boolean("enableTopologyAwarePreemption", default=False)
 
 
 def _candidate_node_test(session: Session, task: Task) -> Callable[[NodeInfo], bool]:
@@ -202,7 +207,7 @@ def _preempt_on_node(
     return True
 
 
-def _waits_for_nominated_node(session: Session, task: Task) -> bool:
+def waits_for_nominated_node(session: Session, task: Task) -> bool:
     """Return whether the task should wait for its nominated node instead of preempting again."""
     name = task.view.pod.status.nominated_node_name
     if not name:

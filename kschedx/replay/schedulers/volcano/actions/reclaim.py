@@ -43,23 +43,30 @@ def reclaim(session: Session) -> None:
 def _reclaim_for_job(session: Session, search: NodeSearch, job: JobInfo, tasks: Heap[Task]) -> None:
     """Evict pods of other queues for these tasks. Undo it all unless the job can then start."""
     statement = Statement(session)
-    queue = session.queues[job.queue]
     while session.job_starving(job) and tasks:
-        task = tasks.pop()
-        # The two calls return a reason against the task, or None if there is none.
-        may_reclaim = (
-            not task.never_preempts
-            and session.why_cannot_reclaim(queue, task) is None
-            and session.pre_predicate_rejection(task) is None
-        )
-        if not may_reclaim:
-            continue
-        nodes, _ = search.find_nodes(task, session.resolvable_nodes(task))
-        # Unlike preempt, reclaim does not score the nodes. It takes the first one that works.
-        for node in nodes:
-            if _reclaim_on_node(session, statement, task, node):
-                break
+        reclaim_for_task(session, search, statement, tasks.pop())
     statement.commit_if_pipelined(job)
+
+
+def reclaim_for_task(
+    session: Session, search: NodeSearch, statement: Statement, task: Task
+) -> bool:
+    """Try to reserve room for one task by evicting others, and return whether that succeeded.
+
+    The steps are added to `statement`.
+    """
+    assert task.job is not None
+    # The two calls return a reason against the task, or None if there is none.
+    may_reclaim = (
+        not task.never_preempts
+        and session.why_cannot_reclaim(session.queues[task.job.queue], task) is None
+        and session.pre_predicate_rejection(task) is None
+    )
+    if not may_reclaim:
+        return False
+    nodes, _ = search.find_nodes(task, session.resolvable_nodes(task))
+    # Unlike preempt, reclaim does not score the nodes. It takes the first one that works.
+    return any(_reclaim_on_node(session, statement, task, node) for node in nodes)
 
 
 def may_evict(session: Session, reclaimer: Task, victim: Task) -> bool:

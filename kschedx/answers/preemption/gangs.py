@@ -1,0 +1,267 @@
+"""The answer of `kschedx preempt` for a pod, a PodGroup or a Job of Volcano.
+
+Volcano evicts for a whole PodGroup (a "gang"), and not for one pod. It decides about all gangs in
+one "session", which `why` replays too. Both commands take their reasons and fixes from there.
+"""
+
+from collections.abc import Sequence
+from functools import partial
+
+from kschedx.advice.edits.priority import RaisePriority
+from kschedx.advice.edits.queues import RaiseGroupPriority
+from kschedx.advice.fixes import Fixes
+from kschedx.answers.pending.pod_groups import (
+    BatchSession,
+    doubt_rows,
+    explain_with_leads,
+    find_fixes,
+    require_batch_kinds,
+)
+from kschedx.answers.preemption.gang_aftermath import Evictions
+from kschedx.answers.preemption.question import PreemptQuestion, assumed_priority
+from kschedx.answers.question.setup import Setup
+from kschedx.base.record import replace
+from kschedx.base.words import join_names
+from kschedx.diagnosis.gangs import GroupExplanation, GroupState, explain_group
+from kschedx.model.api.node import Node
+from kschedx.model.api.pod import Pod
+from kschedx.model.api.scheduling import PriorityClass
+from kschedx.model.api.volcano import PodGroup
+from kschedx.model.cluster.scheduling.pod_groups import (
+    gang_name,
+    group_name,
+    new_group,
+    with_created_pods,
+    with_group,
+)
+from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.wording.references import PodReference
+from kschedx.model.snapshot.snapshot import Snapshot, key_of
+from kschedx.output.reports.gang_preemption import GangPreemption, GangResult
+from kschedx.output.reports.preempt import PreemptReport
+from kschedx.output.reports.settled import Settled
+from kschedx.replay.engine.causes.queues import GroupMissing
+from kschedx.rows.row import Label, Row, in_label_order
+
+_RESULT_WITHOUT_EVICTIONS = {
+    GroupState.RUNS: GangResult.NOT_WAITING,
+    GroupState.FINISHED: GangResult.NOT_WAITING,
+    GroupState.STARTS: GangResult.FITS,
+    GroupState.MAKES_ROOM: GangResult.UNDER_WAY,
+}
+_PLUGINS_THAT_PROTECT = ("cdp", "pdb")
+"""The plugins that are not replayed and never block a gang, but may protect its victims."""
+
+
+def preempt_for_gang(
+    target: Pod | PodGroup,
+    snapshot: Snapshot,
+    question: PreemptQuestion,
+    setup: Setup,
+    notes: Sequence[Row] = (),
+) -> PreemptReport:
+    """Return whom Volcano evicts for a PodGroup, or for that of a pod. `notes` are further rows.
+
+    Raises KschedxError if the snapshot lacks a kind that a session needs.
+    """
+    require_batch_kinds(snapshot)
+    scheduler = setup.batch_scheduler
+    cluster = setup.view_of(snapshot, scheduler)
+    if isinstance(target, Pod) and not group_name(target):
+        target, cluster = _with_own_group(target, cluster)
+        notes = *notes, Row(Label.ASSUMES, "Volcano's controller creates a PodGroup for the pod")
+    key = f"{target.namespace}/{group_name(target)}" if isinstance(target, Pod) else key_of(target)
+    pod = target if isinstance(target, Pod) else _first_waiting_pod(key, cluster)
+    group = cluster.snapshot.get(PodGroup, key)
+    build = partial(
+        PreemptReport,
+        scheduler=scheduler.name,
+        pod=PodReference.of(pod) if pod else PodReference(*key.split("/")),
+        node_count=len(snapshot.all(Node)),
+    )
+    if group is None:
+        reason = f"its PodGroup {key} does not exist"
+        subject = f"pod {key_of(target)}"
+        gang = GangPreemption(key, GangResult.EVICTS_NOTHING, subject, reason, GroupMissing.code)
+        return build(gang=gang, rows=tuple(notes))
+
+    assumed = assumed_priority(question, pod or Pod(metadata=group.metadata), snapshot)
+    subject = gang_name(group)
+    session = BatchSession.of_cluster(
+        _with_priority(group, assumed, cluster) if assumed else cluster, setup, scheduler
+    )
+    session, explanation = _explain_with_pods(session, key)
+    if assumed:  # The real Volcano has not seen this priority, so it cannot be late.
+        explanation = replace(explanation, stalled_rows=(), is_refused=False, is_held=False)
+    report = _with_result(build(), subject, explanation, session)
+    report = replace(
+        report,
+        pod=replace(report.pod, priority=explanation.priority),
+        priority_class=assumed.priority_class if assumed else group.spec.priority_class_name,
+        is_class_assumed=assumed is not None,
+        outlook=() if assumed else report.outlook,
+        rows=in_label_order((*report.rows, *doubt_rows(session.batch), *notes)),
+    )
+    if not question.with_fixes:
+        return report
+    question.on_settled(report, Settled.OUTLOOK)
+    if assumed is None:
+        fixes = find_fixes(session, explanation, shows_all=question.all_fixes)
+    else:
+        as_it_is = BatchSession.of_cluster(cluster, setup, scheduler)
+        fixes = _fixes_beside_assumption(as_it_is, group, assumed, report, question)
+    return replace(report, fixes=fixes)
+
+
+def _first_waiting_pod(group: str, cluster: ClusterView) -> Pod | None:
+    return next(iter(_waiting_pods(group, cluster)), None)
+
+
+def _waiting_pods(group: str, cluster: ClusterView) -> list[Pod]:
+    pods = (view.pod for view in cluster.waiting.values())
+    return [pod for pod in pods if f"{pod.namespace}/{group_name(pod)}" == group]
+
+
+def _with_own_group(pod: Pod, cluster: ClusterView) -> tuple[Pod, ClusterView]:
+    """Return the pod and the cluster after Volcano's controller has made a PodGroup for it."""
+    group = new_group(cluster.view(pod))
+    group = cluster.snapshot.get(PodGroup, key_of(group)) or group
+    pod = with_group(pod, group.name)
+    return pod, cluster.with_objects([group, pod])
+
+
+def _with_priority(group: PodGroup, assumed: RaisePriority, cluster: ClusterView) -> ClusterView:
+    """Return the cluster in which the PodGroup and its waiting pods have the assumed class."""
+    cluster = assumed.with_class(cluster)
+    policy = cluster.snapshot.all(PriorityClass)[assumed.class_name].preemption_policy
+    pods = [
+        pod.with_spec(
+            priority=assumed.priority,
+            priority_class_name=assumed.class_name,
+            preemption_policy=policy,
+        )
+        for pod in _waiting_pods(key_of(group), cluster)
+    ]
+    spec = replace(group.spec, priority_class_name=assumed.class_name)
+    return cluster.with_objects([replace(group, spec=spec), *pods])
+
+
+def _explain_with_pods(session: BatchSession, key: str) -> tuple[BatchSession, GroupExplanation]:
+    """Explain a PodGroup. If its Job creates the pods next, go on to the session that has them."""
+    explanation = explain_with_leads(session, key)
+    if explanation.state is not GroupState.ADMITTED or explanation.stalled_rows:
+        return session, explanation
+    cluster = with_created_pods(key, session.cluster, session.setup.server_release)
+    if cluster is None:
+        return session, explanation
+    session = session.on(cluster)
+    return session, explain_with_leads(session, key)
+
+
+def _with_result(
+    report: PreemptReport, subject: str, explanation: GroupExplanation, session: BatchSession
+) -> PreemptReport:
+    """Return the report with what the session does for the gang, and with its victims."""
+    batch = session.batch
+    gang = GangPreemption(
+        explanation.name,
+        _RESULT_WITHOUT_EVICTIONS.get(explanation.state, GangResult.EVICTS_NOTHING),
+        subject,
+        waiting_count=len(explanation.waiting) + len(explanation.starts),
+        placed_count=len(explanation.starts),
+        is_in_doubt=bool(explanation.may_refuse or batch.default_config_reason),
+        paragraphs=tuple(explanation.paragraphs()),
+    )
+    report = replace(report, not_modelled=batch.not_modelled, gang=gang)
+    if explanation.evicted:
+        return _with_evictions(report, gang, explanation, session)
+
+    rows = explanation.rows_before_preemption
+    if explanation.state is GroupState.ADMITTED:
+        reason = f"{subject} has no pods yet"
+        gang = replace(gang, result=GangResult.NOT_CHECKED, reason=reason)
+    elif explanation.state.is_problem and batch.unmodelled_evicting_features:
+        features = join_names(batch.unmodelled_evicting_features)
+        reason = f"Volcano may evict for {subject} by {features}, which kschedx does not replay"
+        gang = replace(gang, result=GangResult.NOT_CHECKED, reason=reason)
+    elif (forbidden := explanation.no_eviction) is not None:
+        gang = replace(gang, reason=forbidden.reason, reason_code=forbidden.code)
+        rows += Row(Label.WHY, f"it waits because {explanation.reason}"), *forbidden.rows
+    elif explanation.state.is_problem:
+        gang = replace(gang, reason=explanation.reason)
+    outlook = explanation.outlook
+    return replace(
+        report,
+        gang=gang,
+        not_checked=gang.result is GangResult.NOT_CHECKED,
+        winners=tuple(sorted(set(explanation.starts))),
+        diagnosis=explanation.reason if explanation.state.is_problem else "",
+        rows=rows,
+        outlook=(outlook.text,) if outlook else (),
+    )
+
+
+def _with_evictions(
+    report: PreemptReport,
+    gang: GangPreemption,
+    explanation: GroupExplanation,
+    session: BatchSession,
+) -> PreemptReport:
+    """Return the report on a gang for which the session evicts pods."""
+    key = explanation.name
+    pods = session.cluster.snapshot.all(Pod)
+    evicted = set(explanation.evicted)
+    evictions = Evictions(session, key, [pods[victim] for victim in explanation.evicted])
+    after = evictions.next_session
+    then = explain_group(after.batch.groups[key], after.batch, after.cluster)
+    waiting = {member.pod for member in explanation.waiting}
+    nodes = [node for pod, node in after.batch.binds.items() if pod in waiting]
+    actions = (victim.reason for victim in session.batch.evictions if victim.pod in evicted)
+    may_protect = any(name in _PLUGINS_THAT_PROTECT for name in session.batch.not_modelled)
+    gang = replace(
+        gang,
+        result=GangResult.STARTS if nodes or explanation.starts else GangResult.EVICTS_IN_VAIN,
+        actions=tuple(dict.fromkeys(actions)),
+        placed_count=gang.placed_count + len(nodes),
+        broken_gangs=evictions.broken_gangs,
+        is_in_doubt=gang.is_in_doubt or may_protect or explanation.is_refused,
+    )
+    if gang.result is GangResult.EVICTS_IN_VAIN:
+        gang = replace(gang, reason=_why_in_vain(then, evictions))
+    lead_rows = (row for lead in explanation.leads for row in lead.rows)
+    return replace(
+        report,
+        gang=gang,
+        evicted=tuple(evictions.evicted_pods()),
+        nominated=tuple(sorted({member.node for member in explanation.waiting if member.node})),
+        victim_table=evictions.table(explanation.victim_search.chosen_by_chance),
+        rows=(*evictions.rows(), *explanation.stalled_rows, *lead_rows),
+    )
+
+
+def _why_in_vain(then: GroupExplanation, evictions: Evictions) -> str:
+    """Return why the gang does not start in the session after the evictions."""
+    if any(pod.key in evictions.next_session.batch.binds for pod in evictions.victims):
+        return "the replacements of the victims get the room"
+    if then.evicted:
+        return "it still does not start, and evicts more"
+    return f"it still waits, as {then.reason}"
+
+
+def _fixes_beside_assumption(
+    session: BatchSession,
+    group: PodGroup,
+    assumed: RaisePriority,
+    report: PreemptReport,
+    question: PreemptQuestion,
+) -> Fixes | None:
+    """Return the fixes for the gang as it is: the assumed class if that helps, or else others."""
+    key = key_of(group)
+    session, explanation = _explain_with_pods(session, key)
+    if not report.solved:
+        return find_fixes(session, explanation, shows_all=question.all_fixes)
+    if not (explanation.state.is_problem and assumed.priority_class):
+        return None
+    edit = RaiseGroupPriority(key, assumed.priority, assumed.priority_class)
+    fixes = find_fixes(session, explanation, shows_all=False, only=(edit,))
+    return fixes if fixes and fixes.items else None
