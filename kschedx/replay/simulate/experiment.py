@@ -24,6 +24,7 @@ from kschedx.model.api.policy import ResourceQuota
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.views.node_view import NodeView
 from kschedx.model.cluster.views.pod_view import PodView
 from kschedx.model.cluster.workloads.ownership import Owner, owner_of, rollable_owner
 from kschedx.model.cluster.workloads.revisions import with_restart
@@ -50,6 +51,7 @@ from kschedx.replay.simulate.end_state import GroupEndState, read_outcome
 from kschedx.replay.simulate.initial_state import InitialState
 from kschedx.replay.simulate.orders import Choices
 from kschedx.replay.simulate.outcome import Outcome, Stop, StopCode, StuckNeighbour
+from kschedx.replay.simulate.placing import may_take_node
 from kschedx.replay.simulate.run import Result, run
 from kschedx.replay.simulate.simulation import Simulation
 from kschedx.replay.simulate.world import World
@@ -246,8 +248,9 @@ class Experiment(Record, dict=True):
                 for name in all_nodes
                 if name not in old_nodes and name not in self.sequential_nodes
             ]
-            if first.others_placed:  # Pending pods of other workloads have taken some of the room
-                # The workload's pods may be in back-off each time, so that other pods come first.
+            if first.others_placed or self._others_may_take([all_nodes[name] for name in added]):
+                # The workload's pods may be in back-off each time, so that other pods come first,
+                # even those of a lower priority.
                 yield self._run(Choices(), added, others_first=True)
             if first.replaces_pods and self.item == self.before.store.workloads.get(self.owner):
                 # A rollout goes on with the first node, and may preempt before the last has come.
@@ -258,6 +261,13 @@ class Experiment(Record, dict=True):
         if first.victims or not first.reaches_goal or world.scale_up_varies:
             # The opposite of every choice shows how much better it can end.
             yield self._run(Choices(takes_last_option=True), with_ties=True)
+
+    def _others_may_take(self, nodes: Sequence[NodeView]) -> bool:
+        """Return whether a Pending pod of another workload could take one of these new nodes."""
+        own_keys = {live.key for live in active_pods_of(self.owner, self.before.store)}
+        own_keys |= self.pending_pod_keys
+        others = (pod for key, pod in self.before.cluster.waiting.items() if key not in own_keys)
+        return any(may_take_node(pod, node) for pod in others for node in nodes)
 
     def _sampled_outcomes(self, first: Outcome, world: World) -> Iterator[Outcome]:
         """Yield the outcomes of pseudo-random orders, if other pods compete with the workload's."""
