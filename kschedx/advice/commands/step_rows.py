@@ -91,6 +91,8 @@ def _follow_up_rows(step: Step, scope: FixScope) -> Iterator[Row]:
             yield Row(Label.HARM, harm)
     elif step.command or step.patch or step.deployed_by or step.scaled_by:
         return  # The command, a diff or another row already says how to make the change.
+    elif step.is_field_unread:
+        yield Row(Label.NOTE, f"there is no command, as the input lacks that field of {name}")
     elif target.kind in WORKLOADS_BY_NAME:
         # There is no patch because the field is in the pod only, as when a webhook adds it.
         yield Row(Label.NOTE, f"not in the template of {name}: something else adds it to the pods")

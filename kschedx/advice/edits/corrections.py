@@ -18,14 +18,20 @@ from kschedx.base.record import replace
 from kschedx.base.words import join_few_names
 from kschedx.diagnosis.meant_values import MeantLabel, MeantTaint, MeantValue
 from kschedx.model.api.json_patch import Operation, apply_patch, as_document
+from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.storage import PersistentVolume, StorageClass
+from kschedx.model.api.workloads.workload import Templated
 from kschedx.model.cluster.views.cluster_view import ClusterView
 from kschedx.model.cluster.wording.command_line import (
     CommandLine,
 )
 from kschedx.model.cluster.wording.printed_commands import kubectl, replace_command
+from kschedx.model.cluster.workloads.ownership import template_owner
+from kschedx.model.snapshot.admission.unread_fields import with_start_in_template
 from kschedx.model.snapshot.custom_resources import value_at
+from kschedx.model.snapshot.kinds import POD_SPEC_PATHS
+from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.rows.row import Label, Row
 
 
@@ -86,6 +92,37 @@ class CorrectValue(MeantValue, PodEdit):
     def unread_patch(self, original: Any, path: str) -> tuple[Operation, ...]:
         dotted_path = path[1:].replace("/", ".")  # `path` is a JSON pointer
         return tuple(self.patch_operations(value_at(original, dotted_path), path))
+
+    def document_to_patch(self, item: Object, snapshot: Snapshot) -> Any:
+        if not item.metadata.facts.references:
+            return super().document_to_patch(item, snapshot)
+        from kschedx.model.snapshot.admission import references  # only a snapshot file has them
+
+        saved = references.saved_references(item, snapshot)
+        return references.as_sparse_document(saved, POD_SPEC_PATHS.get(item.kind, ""))
+
+    def apply_to_workload[WorkloadT: Templated](self, workload: WorkloadT) -> WorkloadT:
+        changed = super().apply_to_workload(workload)
+        if not (saved := workload.metadata.facts.references):
+            return changed
+        from kschedx.model.snapshot.admission import references
+
+        patch = self.patch_operations(references.as_sparse_document(saved, ""), "")
+        pointers = {operation["path"] for operation in patch}
+        if not pointers:
+            return changed
+        # The fact stands in for the fields, so that a simulation sees a new template.
+        fields = (*changed.template.metadata.facts.changed_fields, self.noun)
+        changed = changed.with_template_facts(changed_fields=fields)
+        changed = references.with_new_references(changed, pointers, self.right)
+        return with_start_in_template(changed, Snapshot(), is_draft=False)
+
+    def step(self, pod: Pod, cluster: ClusterView) -> Step:
+        step = super().step(pod, cluster)
+        workload = template_owner(pod, cluster.snapshot)
+        if step.patch or workload is None or self.apply_to_pod(pod) != pod:
+            return step
+        return replace(step, is_field_unread=cluster.snapshot.original_as_read(workload) is None)
 
 
 class RestoreValue(CorrectValue):

@@ -162,6 +162,8 @@ class Step(Record):
     """The pods that `command` deletes, so that they are recreated, as "namespace/name"."""
     required_pending_pod: str = ""
     """The pod that must still wait for `command` to succeed, as "namespace/name"."""
+    is_field_unread: bool = False
+    """Whether there is no patch because the input lacks the field, which the target may have."""
     may_be_gone: bool = False
     """Whether the controller may have replaced the pod to delete by then."""
     edit: Edit | None = None
@@ -525,6 +527,10 @@ class PodEdit(Edit):
         """
         return ()
 
+    def document_to_patch(self, item: Object, snapshot: Snapshot) -> Any:
+        """Return the `original` for `unread_patch`; None if the input lacks it."""
+        return snapshot.original_document(item)
+
     def apply(self, pod: Pod, cluster: ClusterView) -> tuple[Pod, ClusterView]:
         return self.apply_to_pod(pod), cluster
 
@@ -555,7 +561,7 @@ class PodEdit(Edit):
         if workload is None or workload.metadata.controller is not None:
             return self._manifest_step(pod, cluster.snapshot)
         step = self.workload_step(workload)
-        original = cluster.snapshot.original_document(workload)
+        original = self.document_to_patch(workload, cluster.snapshot)
         path = POD_SPEC_PATHS.get(workload.kind)
         may_be_unread = self.prefers_unread_patch or not step.patch
         if may_be_unread and path and (patch := self.unread_patch(original, path)):
@@ -584,6 +590,8 @@ class PodEdit(Edit):
         written = Pod(spec=manifest_pod_spec(item or job or pod)).with_spec(priority=None)
         patch = json_patch(written.spec, self.apply_to_pod(written).spec, path)
         if self.prefers_unread_patch or not patch:
-            patch = self.unread_patch(item and snapshot.original_document(item), path) or patch
+            patch = (
+                self.unread_patch(item and self.document_to_patch(item, snapshot), path) or patch
+            )
         command = recreate_command(item, patch, snapshot) if item and patch else NO_COMMAND
         return Step(self.code, self.message, target, patch, command)

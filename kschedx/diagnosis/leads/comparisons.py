@@ -68,7 +68,7 @@ from kschedx.model.cluster.workloads.revisions import (
 from kschedx.model.ecosystem.event_phrases import Meaning
 from kschedx.model.ecosystem.kubelet import IMAGE_ERRORS
 from kschedx.model.ecosystem.pod_replacement import REPLACEMENTS
-from kschedx.model.snapshot.admission.requirements import requirements_of
+from kschedx.model.snapshot.admission.requirements import CONFIG_POINTERS, requirements_of
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.rows.row import Label, Row
 
@@ -89,9 +89,7 @@ _VAGUE_MEANINGS: Final = (
 None stands for an error whose text kschedx does not recognize.
 """
 _REFERENCE_POINTERS: Final = {
-    "Secret": r"secretName|(secret(Key)?Ref|secret|imagePullSecrets/\d+)/name",
-    "ConfigMap": r"configMap((Key)?Ref)?/name",
-    "key": r"\w+KeyRef/key",
+    **CONFIG_POINTERS,
     "ServiceAccount": r"serviceAccount(Name)?",
     "PriorityClass": "priorityClassName",
     "RuntimeClass": "runtimeClassName",

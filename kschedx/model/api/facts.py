@@ -22,6 +22,7 @@ if TYPE_CHECKING:
         FieldOwners,
         LastChange,
         ManagerWrite,
+        Reference,
         ReplicaGrowth,
         RequiredObject,
         ScalerStatus,
@@ -91,6 +92,8 @@ class ObjectFacts(Record, Undecodable, kw_only=True, omit_defaults=True):
     """The rules of Pod Security that a pod spec breaks, and where. Read them with `traits_of`."""
     requirements: tuple[RequiredObject, ...] | None = None
     """The ConfigMaps and Secrets that a pod spec needs. Read them with `requirements_of`."""
+    references: tuple[Reference, ...] | None = None
+    """The fields that name those objects, if a snapshot file has them in place of the fields."""
     service_account: str | None = None
     """The ServiceAccount that a pod spec names. Read it with `service_account_of`."""
     start_settings: StartSettings | None = None

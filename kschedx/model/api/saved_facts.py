@@ -239,6 +239,22 @@ class RequiredObject(Struct, frozen=True):
         return f"the key {self.key} of {name}" if self.key else name
 
 
+class Reference(Struct, frozen=True):
+    """A field of a pod spec that has the name or a key of a `RequiredObject`."""
+
+    pointer: str
+    """The field's JSON pointer in the pod spec, such as "/volumes/0/configMap/name"."""
+    value: str
+
+    @property
+    def kind(self) -> str:
+        return "ConfigMap" if "/configMap" in self.pointer else "Secret"
+
+    @property
+    def is_key(self) -> bool:
+        return self.pointer.endswith("/key")
+
+
 class Mount(Struct, frozen=True):
     """One use of a volume by a container."""
 

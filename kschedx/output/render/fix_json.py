@@ -222,6 +222,8 @@ def _describe_change_by_hand(step: Step) -> str:
         return f"change the manifest of {step.owner}, which manages {name}"
     if step.deployed_by:
         return f"change {name} in the source of {step.deployed_by}"
+    if step.is_field_unread:
+        return f"change {name}, whose field the input lacks"
     if not step.patch and step.target.kind in WORKLOADS_BY_NAME:
         return f"not in the template of {name}: something else adds it to the pods"
     if step.target.kind == KUBELET:

@@ -23,6 +23,12 @@ from kschedx.model.snapshot.snapshot import Snapshot
 CONFIG_KINDS: Final = ("ConfigMap", "Secret")
 DATA_FIELDS: Final = ("data", "stringData", "binaryData")
 """The fields that hold the keys and values of a ConfigMap or Secret."""
+CONFIG_POINTERS: Final = {
+    "Secret": r"secretName|(secret(Key)?Ref|secret|imagePullSecrets/\d+)/name",
+    "ConfigMap": r"configMap((Key)?Ref)?/name",
+    "key": r"\w+KeyRef/key",
+}
+"""Patterns for the ends of the JSON pointers at which a pod spec has such a name or key."""
 _DRIVER_SECRET_PATHS: Final = (
     "azureFile",
     "csi.nodePublishSecretRef",

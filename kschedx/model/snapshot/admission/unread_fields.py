@@ -222,11 +222,15 @@ def with_unread_fields_saved(saved: Snapshot, source: Snapshot) -> Snapshot:
     `saved` is the reduced snapshot that will be written to a file, and `source` is the snapshot
     that it was made from.
     """
+    # Imported here, because only the saving of a snapshot needs it.
+    from kschedx.model.snapshot.admission.references import references_to_save
+
     changed: list[Object] = []
     for kind in KINDS_WITH_FULL_TEMPLATE:
         for key, item in source.all(kind).items():
             stored = saved.all(kind)[key]
             if not (isinstance(item, Revision) and item.metadata.controller):
+                stored = with_facts(stored, references=references_to_save(item, source))
                 changed.append(with_saved_unread_fields(stored, item, source))
             # Most revisions have their workload's template. `with_revisions_saved` does the others.
             elif SecurityLevel.of(item.namespace, source, Release()):
