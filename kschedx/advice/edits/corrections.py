@@ -99,7 +99,7 @@ class CorrectValue(MeantValue, PodEdit):
         from kschedx.model.snapshot.admission import references  # only a snapshot file has them
 
         saved = references.saved_references(item, snapshot)
-        return references.as_sparse_document(saved, POD_SPEC_PATHS.get(item.kind, ""))
+        return references.as_sparse_document(saved, POD_SPEC_PATHS.get(item.kind_name, ""))
 
     def apply_to_workload[WorkloadT: Templated](self, workload: WorkloadT) -> WorkloadT:
         changed = super().apply_to_workload(workload)

@@ -25,6 +25,7 @@ from kschedx.diagnosis.rejections.funnel import FunnelStage
 from kschedx.model.api.optional import KUEUE_WORKLOAD
 from kschedx.model.api.pod import Pod, PodSpec, PodTemplate
 from kschedx.model.api.workloads.job import CronJob, Job
+from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.nodes.node_kinds import is_one_computer
 from kschedx.model.cluster.status.needs import NeedKind
 from kschedx.model.cluster.workloads.owners import owners_of
@@ -148,7 +149,9 @@ def _edits_outdated_job(edited_pods: Sequence[Pod], problem: Problem) -> bool:
 def is_cured_by_next_run(investigation: Investigation) -> bool:
     """Return whether the pod's Job has a fault that its CronJob no longer has."""
     lead = investigation.decisive_lead
-    return lead is not None and lead.code == "pod-outdated" and isinstance(lead.facts.item, Job)
+    if lead is None or lead.code != "pod-outdated" or lead.facts is None:
+        return False
+    return isinstance(lead.facts.item, Workload)  # for a StatefulSet, the item is its pod
 
 
 def _changed_paths(old: PodSpec, new: PodSpec) -> set[str]:

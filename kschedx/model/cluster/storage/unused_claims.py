@@ -14,8 +14,11 @@ from kschedx.model.api.workloads.job import CronJob, Job
 from kschedx.model.cluster.clock import seconds_between
 from kschedx.model.cluster.storage.claims import volume_of
 from kschedx.model.cluster.views.cluster_view import ClusterView
-from kschedx.model.cluster.workloads.owners import owners_of
-from kschedx.model.cluster.workloads.ownership import controller_chain, manifest_pod_spec
+from kschedx.model.cluster.workloads.ownership import (
+    controller_chain,
+    job_of_pod,
+    manifest_pod_spec,
+)
 from kschedx.model.snapshot.kinds import WORKLOADS_BY_NAME
 from kschedx.model.snapshot.snapshot import Snapshot, key_of
 
@@ -58,8 +61,8 @@ def _job_made_with(claim: PersistentVolumeClaim, pod: Pod, snapshot: Snapshot) -
 
     The operator creates the claim first, so the volume may be a little older than the pod.
     """
-    job = next(iter(owners_of(pod, snapshot)), None)
-    if not isinstance(job, Job) or job.status.failed or job.status.succeeded:
+    job = job_of_pod(pod, snapshot)
+    if job is None or job.status.failed or job.status.succeeded:
         return None
     claim_owner = claim.metadata.controller
     job_owner = job.metadata.controller
