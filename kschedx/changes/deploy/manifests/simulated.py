@@ -145,9 +145,11 @@ class ManifestApply(Scenario, kw_only=True):
         if self.rolling:
             actions.append(Apply(tuple(workloads_of(self.rolling)), deletes_old_pods=True))
             actions.append(Settle())
+        # A DaemonSet creates its pods at once, but needs a sync for each pod that it replaces.
+        rolls_daemon_set = any(workload.one_per_node for workload in workloads_of(self.rolling))
         return Change(
             tuple(actions),
-            conditions=Conditions(syncs_ready_daemons=False),
+            conditions=Conditions(syncs_ready_daemons=rolls_daemon_set),
             setup=(CreateClaims(tuple(apply_defaults(claim, release) for claim in claims)),),
         )
 
