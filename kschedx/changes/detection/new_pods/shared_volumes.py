@@ -9,6 +9,7 @@ workloads that name the same claim. A `Target` is one workload of the manifests.
 from collections.abc import Iterator
 from typing import Final, NamedTuple
 
+from kschedx.base.words import inflect, noun_and_names
 from kschedx.changes.deploy.manifests.simulated import SimulatedApply
 from kschedx.changes.deploy.target import CHANGED, Target
 from kschedx.changes.detection import suspects
@@ -53,23 +54,13 @@ _REPLICA_CONFLICT: Final = _Conflict(
 
 def shared_volume_obstacles(applied: SimulatedApply) -> Iterator[Obstacle]:
     """Yield the workloads whose pods start only if they get the same node as another pod."""
-    claims = applied.plan.manifests.applied_objects.all(PersistentVolumeClaim)
     if not applied.before.is_invented:  # a real cluster was read
         return
     for target in applied.targets:
-        item = target.rollable
         name = target.shown_name
-        if item is None:
-            continue
-        for claim_name in named_claims(item.template.spec):
-            key = f"{name.namespace}/{claim_name}"
-            if key not in claims or set(claims[key].spec.access_modes) != {"ReadWriteOnce"}:
-                continue
-            if _is_never_attached(claims[key], applied.plan.manifests.applied_objects):
-                continue
-            conflict = _find_conflict(applied, target, item, claim_name)
-            if conflict is None:
-                continue
+        # One fix cures all claims with the same conflict, so they are one finding.
+        for conflict, claim_names in _claims_by_conflict(applied, target).items():
+            key = f"{name.namespace}/{min(claim_names)}"
             # A changed workload gets another `about`. Otherwise the same finding for the earlier
             # manifests (--base) would hide that this change starts a rollout.
             about = f"volume of {key}"
@@ -77,16 +68,37 @@ def shared_volume_obstacles(applied: SimulatedApply) -> Iterator[Obstacle]:
                 about = NEXT_ROLLOUT
             elif target.difference == CHANGED:
                 about = f"rollout with {about}"
+            verb = inflect(len(claim_names), "is", "are")
+            pronoun = inflect(len(claim_names), "it", "them")
             origin = RiskOrigin(
                 name,
                 conflict.headline.format(name),
-                f"claim {claim_name} is ReadWriteOnce, so only one node can use it",
+                f"{noun_and_names('claim', claim_names)} {verb} ReadWriteOnce, "
+                f"so only one node can use {pronoun}",
                 (conflict.row,),
                 facts=ClaimUsedTwice(conflict.sharers),
                 suspect_fields=tuple(suspects.claim_name_fields(key)),
                 about=about,
             )
             yield RiskTopic.MAY_STOP, origin
+
+
+def _claims_by_conflict(applied: SimulatedApply, target: Target) -> dict[_Conflict, list[str]]:
+    """Return the names of a workload's ReadWriteOnce claims that two nodes may need at once."""
+    item = target.rollable
+    if item is None:
+        return {}
+    written = applied.plan.manifests.applied_objects
+    names_by_conflict: dict[_Conflict, list[str]] = {}
+    for name in dict.fromkeys(named_claims(item.template.spec)):
+        claim = written.get(PersistentVolumeClaim, f"{target.shown_name.namespace}/{name}")
+        if claim is None or set(claim.spec.access_modes) != {"ReadWriteOnce"}:
+            continue
+        if _is_never_attached(claim, written):
+            continue
+        if conflict := _find_conflict(applied, target, item, name):
+            names_by_conflict.setdefault(conflict, []).append(name)
+    return names_by_conflict
 
 
 def _find_conflict(
