@@ -34,7 +34,7 @@ from kschedx.model.api.storage import PersistentVolumeClaim
 from kschedx.model.api.workloads.job import CronJob
 from kschedx.model.api.workloads.replicaset import ReplicaSet, ReplicationController
 from kschedx.model.api.workloads.workload import PodOwner
-from kschedx.model.ecosystem.custom_resources import makes_pods
+from kschedx.model.ecosystem.custom_resources import SECRET_NAMES, makes_pods, text_at
 from kschedx.model.snapshot.admission.requirements import requirements_of
 from kschedx.model.snapshot.kinds import ROLLED_OUT
 from kschedx.model.snapshot.snapshot import Source
@@ -81,6 +81,7 @@ class UnchangedBuilds(Record, dict=True):
             ):
                 if item.name.name == name.name:
                     relevant.append((build, item))
+        relevant += self._makers_of_removed_secrets()
         # The other workloads of a namespace matter if they share a quota with the change, or if
         # the change alters a policy that applies to them.
         restricted_namespaces = {
@@ -93,6 +94,18 @@ class UnchangedBuilds(Record, dict=True):
         relevant += self._find_objects(_makes_other_pods, self._tightened_namespaces)
         in_change = self.new.documents.keys() | self.base.documents.keys()
         return [(build, item) for build, item in relevant if self._key_of(item) not in in_change]
+
+    def _makers_of_removed_secrets(self) -> Iterator[tuple[Build, Item]]:
+        """Yield the resources, such as a SealedSecret, that make a Secret that the change drops."""
+        for kind, namespace, name in sorted(self.base.documents.keys() - self.new.documents.keys()):
+            if kind != "Secret":
+                continue
+            for (group, maker_kind), path in SECRET_NAMES.items():
+                makers = self._find_objects(_is_of_kind(maker_kind), [namespace], maker_kind, name)
+                for build, item in makers:
+                    made_name = text_at(item.value, path) or item.name.name
+                    if item.group == group and made_name == name:
+                        yield build, item
 
     def _has_chart_with_policy(self) -> bool:
         """Return whether an unchanged HelmRelease may deploy a policy from a local chart."""

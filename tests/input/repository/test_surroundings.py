@@ -275,3 +275,37 @@ def test_changed_workload_beside_an_unreadable_quota_is_not_checked():
     write({"tenant/b.yaml": web("2Gi")})
 
     assert levels() == ["note not-checked"]
+
+
+def secret_maker(name="login", namespace="prod", **fields):
+    return resource("bitnami.com/v1alpha1", "SealedSecret", name, namespace, **fields)
+
+
+@pytest.mark.parametrize(
+    ("unchanged", "expected"),
+    [
+        (secret_maker(), []),
+        (
+            resource(
+                "external-secrets.io/v1",
+                "ExternalSecret",
+                "from-vault",
+                "prod",
+                spec={"target": {"name": "login"}},
+            ),
+            [],
+        ),
+        (secret_maker("login-2"), ["note risk"]),
+        (secret_maker(namespace="other"), ["note risk"]),
+        (secret_maker(spec={"template": {"metadata": {"name": "other"}}}), ["note risk"]),
+    ],
+)
+def test_a_removed_secret_stays_if_an_unchanged_application_makes_it(unchanged, expected):
+    reader = READER | {"envFrom": [{"secretRef": {"name": "login"}}]}
+    user = web(pod={"initContainers": [reader]})
+    plain = resource("v1", "Secret", "login", "prod")
+    both = applications("vault", "web", syncPolicy={"automated": {"prune": True}})
+    commit(both | {"vault/a.yaml": unchanged, "web/a.yaml": f"{user}{plain}"})
+    write({"web/a.yaml": user})
+
+    assert levels() == expected
