@@ -9,6 +9,7 @@ pod is probably not meant for the tainted nodes.
 import re
 from typing import Final, NamedTuple
 
+from kschedx.model.ecosystem.actors import KNOWN_ACTORS
 from kschedx.model.ecosystem.taints import CONTROL_PLANE, TROUBLES
 
 # Regular expressions that are searched for in the text of one reason.
@@ -90,6 +91,8 @@ class UsualAdvice(NamedTuple):
     """Whether the action only investigates, so that it does not get the pod a node by itself."""
     adds_node: bool = False
     """Whether `action` is to add a node, although the check needs no rights for nodes."""
+    note: str = ""
+    """The text of a Note row; empty if the action says all."""
 
 
 _DESCRIBE_NODES: Final = "describe nodes"
@@ -172,6 +175,21 @@ USUAL_ADVICE: Final = (
         _GET_PODS,
         _REPLICA_NODES,
         adds_node=True,
+    ),
+    # A central controller advertises these resources, so there is no device plugin to check.
+    *(
+        UsualAdvice(
+            rf"Insufficient ({re.escape(resource)})",
+            r"Add a node, or use an instance type with more \1",
+            _DESCRIBE_NODES,
+            "that resource under Allocatable",
+            r"Free \1 on the pod's own node, or use an instance type with more of it",
+            adds_node=True,
+            note=f"if no node has any, {actor.check_advice[0].lower()}{actor.check_advice[1:]}",
+        )
+        for actor in KNOWN_ACTORS["resource"]
+        if not actor.per_node
+        for resource in actor.provides
     ),
     UsualAdvice(
         r"Insufficient (\S+/[\w.-]*\w)",

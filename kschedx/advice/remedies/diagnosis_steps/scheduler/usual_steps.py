@@ -188,11 +188,12 @@ def _step_for_reason(
         action = (TOO_LARGE_IF_PINNED if recorded.is_pinned else TOO_LARGE).format(resource)
 
     command = _check_command(usual.shows.split(), evidence)
-    step = reading_step(action, command, look_for=usual.look_for)
+    notes = [Row(Label.NOTE, usual.note)] if usual.note else []
+    step = reading_step(action, command, *notes, look_for=usual.look_for)
     if usual.if_pinned and _may_be_daemon_pod(reason, recorded, evidence):
         pinned_action = match.expand(usual.if_pinned)
         note = f"if this is a DaemonSet's pod, only its own node counts. {pinned_action}"
-        step = replace(step, notes=(Row(Label.NOTE, note),))
+        step = replace(step, notes=(*step.notes, Row(Label.NOTE, note)))
     if usual.adds_node and not (recorded.is_pinned and usual.if_pinned):
         step = with_who_adds_nodes(step, evidence.snapshot)
     if not command:
