@@ -35,6 +35,8 @@ from kschedx.diagnosis.diagnoses.scheduler.recorded_reasons import (
 )
 from kschedx.diagnosis.diagnoses.scheduler.shown_states import (
     ShownState,
+    StateKind,
+    find_cordoned_nodes,
     find_gate,
     find_nomination,
     find_tainted_selected_nodes,
@@ -72,6 +74,7 @@ _STATE_FINDERS_FOR_TEXT: Final = (
     find_untried_pod,
     pending_claim_states,
     find_unready_nodes,
+    find_cordoned_nodes,
     find_tainted_selected_nodes,
     replica_on_every_node,
     no_network_plugin,
@@ -246,7 +249,9 @@ class FieldsNotRead(NotReplayed):
             yield Row.of(Label.REPORTED, warning.summary(evidence.cluster.calendar))
         if (gap := evidence.input_gap) is not None:
             yield Row(Label.UNSURE, gap.consequence)
-        if gap is not None and gap.obstacle_clause:
+        shown = shown_state(evidence)
+        names_cordon = shown is not None and shown.kind is StateKind.NODES_CORDONED
+        if gap is not None and gap.obstacle_clause and not names_cordon:
             yield Row(
                 Label.FOUND,
                 f"one obstacle in the replay: {gap.obstacle_clause}",

@@ -21,6 +21,7 @@ from kschedx.model.cluster.scheduling.placement import untolerated_taints
 from kschedx.model.cluster.startup.start_progress import node_readiness
 from kschedx.model.cluster.status.events import ReportedMessage
 from kschedx.model.cluster.wording.statements import Origin
+from kschedx.model.cluster.workloads.ownership import is_one_per_node
 from kschedx.model.ecosystem.autoscaler_advice import AutoscalerReason
 from kschedx.model.ecosystem.scheduler_advice import MEANT_FOR_POD, rank_of
 from kschedx.model.snapshot import unknown_fields as unknown
@@ -34,6 +35,7 @@ class StateKind(enum.Enum):
     GATED = enum.auto()
     UNTRIED = enum.auto()
     NODE_NOT_READY = enum.auto()
+    NODES_CORDONED = enum.auto()
     NODE_TAINTED = enum.auto()
     REPLICA_ON_EVERY_NODE = enum.auto()
     NODES_IN_VAIN = enum.auto()
@@ -153,6 +155,29 @@ def _may_be_about_readiness(recorded: RecordedMessage | None) -> bool:
         if has_unnamed_taint or re.search("not.ready|unreachable", reason.text):
             return True
     return False
+
+
+def find_cordoned_nodes(evidence: Evidence) -> Iterator[ShownState]:
+    """Yield a state if all nodes are cordoned, and no message of a scheduler names a cause."""
+    pod = evidence.pod
+    nodes = [view.node for view in evidence.cluster.nodes.values()]
+    recorded = evidence.recorded_message
+    if pod.spec.node_name or (recorded is not None and recorded.reasons):
+        return
+    if not nodes or not all(node.spec.unschedulable for node in nodes):
+        return
+    # The pods of a DaemonSet tolerate a cordon, even if the input does not show that.
+    is_kept_off = untolerated_taints((UNSCHEDULABLE,), pod.spec.tolerations)
+    if is_one_per_node(pod) or not is_kept_off:
+        return
+    names = noun_and_names("node", [node.name for node in nodes])
+    yield ShownState(
+        f"{names} {inflect(len(nodes), 'is', 'are')} cordoned, and the input has no other",
+        (),
+        StateKind.NODES_CORDONED,
+        Origin.of(nodes[0], "spec.unschedulable"),
+        node=nodes[0].name,
+    )
 
 
 def find_tainted_selected_nodes(evidence: Evidence) -> Iterator[ShownState]:

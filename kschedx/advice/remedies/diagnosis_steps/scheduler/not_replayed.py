@@ -130,23 +130,8 @@ def steps_for_shown_state(state: ShownState, evidence: Evidence) -> Iterator[Man
                 _show_field_command(evidence, "spec.schedulerName"),
                 look_for="another name than default-scheduler",
             )
-        case StateKind.NODE_NOT_READY:
-            unknown_fields = evidence.snapshot.unknown_fields_of(evidence.cluster.nodes[node].node)
-            # If the input does not even show the node's taints, first look at the whole node.
-            is_excerpt = unknown.TAINTS in unknown_fields
-            check = checks.node_state(node) if is_excerpt else checks.kubelet_log(node)
-            yield ManualStep(
-                f"Check the kubelet, the container runtime and the network plugin of {node}",
-                expected_result="once it is repaired, the node becomes Ready",
-                makes_change=False,
-            ).with_check(check)
-        case StateKind.NODE_TAINTED:
-            yield ManualStep(
-                advice_for_taint(state.name, node),
-                expected_result=f"the pod may use {node}",
-                makes_change=False,
-                remedy=RemedyKind.OPEN_NODE,
-            ).with_check(checks.node_pods(node, "the workloads that it is kept for"))
+        case StateKind.NODE_NOT_READY | StateKind.NODES_CORDONED | StateKind.NODE_TAINTED:
+            yield from _node_steps(state, evidence)
         case StateKind.REPLICA_ON_EVERY_NODE:
             step = replace(
                 with_who_adds_nodes(reading_step(ANTI_AFFINITY_ADVICE), evidence.snapshot),
@@ -162,6 +147,36 @@ def steps_for_shown_state(state: ShownState, evidence: Evidence) -> Iterator[Man
             yield step.with_check(
                 checks.get("nodes", "-o", "yaml", look_for="NetworkPluginNotReady")
             )
+
+
+def _node_steps(state: ShownState, evidence: Evidence) -> Iterator[ManualStep]:
+    """Yield what helps if a node is not Ready, cordoned or tainted."""
+    node = state.node
+    match state.kind:
+        case StateKind.NODE_NOT_READY:
+            unknown_fields = evidence.snapshot.unknown_fields_of(evidence.cluster.nodes[node].node)
+            # If the input does not even show the node's taints, first look at the whole node.
+            is_excerpt = unknown.TAINTS in unknown_fields
+            check = checks.node_state(node) if is_excerpt else checks.kubelet_log(node)
+            yield ManualStep(
+                f"Check the kubelet, the container runtime and the network plugin of {node}",
+                expected_result="once it is repaired, the node becomes Ready",
+                makes_change=False,
+            ).with_check(check)
+        case StateKind.NODES_CORDONED:
+            yield ManualStep(
+                f"Uncordon {node}, if its maintenance is over",
+                command=kubectl("uncordon", node),
+                expected_result=f"the pod may then get {node}",
+                remedy=RemedyKind.OPEN_NODE,
+            )
+        case StateKind.NODE_TAINTED:
+            yield ManualStep(
+                advice_for_taint(state.name, node),
+                expected_result=f"the pod may use {node}",
+                makes_change=False,
+                remedy=RemedyKind.OPEN_NODE,
+            ).with_check(checks.node_pods(node, "the workloads that it is kept for"))
 
 
 def _autoscaler_steps(state: ShownState, evidence: Evidence) -> Iterator[ManualStep]:
