@@ -15,7 +15,6 @@ from kschedx.diagnosis.diagnoses.scheduler.decision import early_causes
 from kschedx.diagnosis.diagnoses.scheduler.fits import last_attempt_failed
 from kschedx.diagnosis.evidence import Evidence
 from kschedx.diagnosis.leads.lead import Lead
-from kschedx.diagnosis.reported.recorded import recorded_message
 from kschedx.model.api.pod import Pod
 from kschedx.model.cluster.admission.quotas import QuotaRefusal
 from kschedx.model.cluster.startup.start_progress import unmounted_volumes
@@ -148,26 +147,33 @@ def _error_of_kubelet(evidence: Evidence, _: Any) -> Hashable:
 def _state_shown_by_input(evidence: Evidence, _: Any) -> Hashable:
     """Return a key for what the input itself shows about a pod that could not be replayed.
 
-    That is the field that shows the pod's state, or else the reasons in the scheduler's message and
-    in the pod's Warnings.
+    That is the field that shows the pod's state, or else the main reasons in the scheduler's
+    message. For a pod that has a node, the reasons of its Warnings count too.
     """
     from kschedx.diagnosis.diagnoses.scheduler.not_replayed import shown_state
+    from kschedx.diagnosis.diagnoses.scheduler.recorded_reasons import (
+        resources_exceeding_every_node,
+    )
     from kschedx.diagnosis.diagnoses.scheduler.shown_states import StateKind
 
     pod = evidence.pod
     shown = shown_state(evidence)
-    recorded = recorded_message(pod)
+    recorded = evidence.recorded_message
+    # A pod that is tied to a node, or too large for each, needs other advice for the same reasons.
+    message = recorded and (
+        recorded.main_reasons,
+        recorded.is_pinned,
+        tuple(resources_exceeding_every_node(recorded, evidence)),
+    )
     if shown and shown.kind in (StateKind.NODE_ANNOUNCED, StateKind.NO_NODE_ADDED):
-        return shown.reason, recorded and recorded.reasons  # each pod has an event of its own
+        return shown.reason, message  # each pod has an event of its own
     if shown and (origin := shown.origin):
         object_shown = (
             pod.status.nominated_node_name if origin.kind == Pod.kind_name else origin.name
         )
         return origin.field, object_shown
     events = events_of(evidence.snapshot, pod) if pod.spec.node_name else ()
-    return recorded and recorded.reasons, frozenset(
-        event.reason for event in events if event.is_warning
-    )
+    return message, frozenset(event.reason for event in events if event.is_warning)
 
 
 def _lacking_resources(evidence: Evidence, _: Any) -> Hashable:

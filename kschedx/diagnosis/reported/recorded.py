@@ -13,7 +13,7 @@ from typing import Final
 
 from kschedx.base.published import Hidden
 from kschedx.base.record import Record
-from kschedx.base.words import Paragraph, format_count, quoted
+from kschedx.base.words import Paragraph, format_count, join_few_names, quoted
 from kschedx.diagnosis.reported.agreement import parse_fit_error
 from kschedx.model.api.pod import Pod
 from kschedx.model.cluster.status.events import ReportedMessage
@@ -102,10 +102,26 @@ class RecordedMessage(Record):
         """
         pinning = f"{PINNED_REASON}|{SELECTOR_REASON}" if self.is_daemon else PINNED_REASON
         informative = [reason for reason in self.reasons if not re.search(pinning, reason.text)]
-        return sorted(
-            informative or self.reasons,
-            key=lambda reason: (not re.search(FIRST_REASONS, reason.text), self.rank(reason)),
-        )
+        return sorted(informative or self.reasons, key=self._importance)
+
+    def _importance(self, reason: RecordedReason) -> tuple[bool, int]:
+        return not re.search(FIRST_REASONS, reason.text), self.rank(reason)
+
+    @property
+    def main_reasons(self) -> tuple[str, ...]:
+        """The texts of the reasons that matter most, sorted, and without their numbers of nodes.
+
+        They are equal for pods that wait for the same cause, even if the cluster has grown between
+        their messages.
+        """
+        ranked = self.ranked_reasons
+        best = min(map(self._importance, ranked), default=None)
+        return tuple(sorted(reason.text for reason in ranked if self._importance(reason) == best))
+
+    @property
+    def shared_summary(self) -> str:
+        """The `main_reasons` in quotes, for all pods that have them."""
+        return join_few_names([_quote_reason(text) for text in self.main_reasons])
 
     @property
     def is_pinned(self) -> bool:
@@ -137,9 +153,7 @@ class RecordedMessage(Record):
         else:
             nodes = ""
         more = f", and {format_count(len(others), 'other reason')}" if others else ""
-        # Drop the prefix 'running PreBind plugin ...', which would leave no room for the cause.
-        text = re.sub(rf"^(?:error while )?{PRE_BIND_REASON}[^:]*: ", "", first.text)
-        return f"{quoted(text, _MAX_SUMMARY_LENGTH)}{nodes}{more}"
+        return f"{_quote_reason(first.text)}{nodes}{more}"
 
     def rows(self, limit: int, source: Origin | None) -> Iterator[Row]:
         """Yield a row for each reason in plain words. Only --details shows those beyond `limit`."""
@@ -164,13 +178,24 @@ class RecordedMessage(Record):
         yield "Scheduler", self.text
 
 
+def _quote_reason(text: str) -> str:
+    # Drop the prefix 'running PreBind plugin ...', which would leave no room for the cause.
+    cause = re.sub(rf"^(?:error while )?{PRE_BIND_REASON}[^:]*: ", "", text)
+    return quoted(cause, _MAX_SUMMARY_LENGTH)
+
+
 def recorded_message(pod: Pod) -> RecordedMessage | None:
     """Parse the message of the pod's PodScheduled condition; return None if there is none."""
     condition = pod.condition("PodScheduled")
     if condition is None or condition.status != "False" or not condition.message:
         return None
-    text = condition.message
+    is_daemon = workload_kind(pod.metadata.controller).one_per_node
     recorded_at = condition.last_transition_time or ""
+    return parse_message(condition.message, recorded_at, is_daemon=is_daemon)
+
+
+def parse_message(text: str, recorded_at: str = "", *, is_daemon: bool = False) -> RecordedMessage:
+    """Parse a scheduler's message on why a pod has no node."""
     parsed = parse_fit_error(text)
     if parsed is None:  # the whole message is one reason, without any number of nodes
         whole = _translate_reason(text.rstrip("."), nodes=0)
@@ -183,7 +208,6 @@ def recorded_message(pod: Pod) -> RecordedMessage | None:
     ]
     reasons.sort(key=lambda reason: (-reason.nodes, reason.text))
     preemption = _translate_preemption(parsed.preemption_text)
-    is_daemon = workload_kind(pod.metadata.controller).one_per_node
     return RecordedMessage(
         text, recorded_at, parsed.node_count, tuple(reasons), preemption, is_daemon
     )

@@ -112,6 +112,15 @@ class NotReplayed(Diagnosis):
             return shown.reason
         return f"its scheduler reports {recorded.summary}" if recorded and recorded.reasons else ""
 
+    def shared_reason(self, evidence: Evidence) -> str:
+        recorded = evidence.recorded_message
+        shown = shown_state(evidence)
+        is_about_message = recorded and recorded.reasons and not (shown and shown.reason)
+        if recorded is None or not is_about_message or evidence.pod.spec.node_name:
+            return super().shared_reason(evidence)
+        own_node = " for its own node" if recorded.is_pinned else ""
+        return f"its scheduler reports {recorded.shared_summary}{own_node}"
+
     def message_rows(self, evidence: Evidence) -> Iterator[Row]:
         """Yield rows with the scheduler's reasons in plain words, and the facts behind them."""
         shown = shown_state(evidence)
