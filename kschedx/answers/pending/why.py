@@ -81,6 +81,7 @@ from kschedx.model.cluster.nodes.dead_nodes import DeadNodes
 from kschedx.model.cluster.workloads.pod_counts import jobs_of
 from kschedx.model.cluster.workloads.workload_progress import outdated_pod_keys
 from kschedx.model.snapshot.bare_names import BARE_KINDS
+from kschedx.model.snapshot.events import pods_deleted_while_pending
 from kschedx.model.snapshot.kinds import KUEUE
 from kschedx.model.snapshot.other_objects import with_full_kind
 from kschedx.model.snapshot.snapshot import Snapshot
@@ -251,14 +252,24 @@ def _explain_question(question: WhyQuestion, replays: AllReplays) -> WhyParts:
     is_pasted_text = bool(snapshot.unknown_fields)
     is_open_question = question.target is None and question.selector.empty
     if not (is_pasted_text and is_open_question):
-        return _explain_target(question, replays)
+        return _with_deleted_pods(_explain_target(question, replays), question, snapshot)
     from kschedx.answers.pending.excerpt_subject import guess_target, rest_of_excerpt
 
     # Pasted text is often about one object, which the user then need not name.
     namespace, pods = pods_in(snapshot, question.namespace)
     target = guess_target(pods, snapshot, namespace)
     parts = _explain_target(replace(question, target=target), replays)
-    return replace(parts, excerpt=rest_of_excerpt(parts, target, namespace, replays.any_cluster))
+    parts = replace(parts, excerpt=rest_of_excerpt(parts, target, namespace, replays.any_cluster))
+    return _with_deleted_pods(parts, question, snapshot)
+
+
+def _with_deleted_pods(parts: WhyParts, question: WhyQuestion, snapshot: Snapshot) -> WhyParts:
+    """Add the pods that were deleted while they were Pending, if no pod waits now."""
+    if parts.explanations or not pods_deleted_while_pending(snapshot):
+        return parts
+    from kschedx.answers.pending.deleted_pods import with_deleted_pods
+
+    return with_deleted_pods(parts, snapshot, question.namespace)
 
 
 def _explain_target(question: WhyQuestion, replays: AllReplays) -> WhyParts:

@@ -46,6 +46,7 @@ from kschedx.model.api.metrics import PodMetrics
 from kschedx.model.api.node import Node
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.storage import ObjectReference
+from kschedx.model.ecosystem.event_phrases import SKIPPED_AS_DELETED
 from kschedx.model.snapshot import kinds
 from kschedx.model.snapshot import unknown_fields as unknown
 from kschedx.model.snapshot.other_objects import is_custom, reduce_to_other_object
@@ -213,7 +214,9 @@ class PastedTexts:
             is_past_pod = key.kind == "Pod" and (
                 not shows_pending(rows) or (has_pending_pod and not is_nameless)
             )
-            if key in shown_keys or is_past_pod:
+            # The answer itself explains a pod that was deleted while it was Pending.
+            was_deleted = any(row.message.startswith(SKIPPED_AS_DELETED) for row in rows)
+            if key in shown_keys or is_past_pod or (was_deleted and not is_nameless):
                 continue
             for row in rows:
                 is_repetition = is_nameless and row.reason in shown_reasons

@@ -23,6 +23,7 @@ from kschedx.input.pasted.manifest_pods import contradicts
 from kschedx.input.pasted.scraps import Scrap
 from kschedx.model.api.node import Node
 from kschedx.model.api.pod import Pod
+from kschedx.model.ecosystem.event_phrases import SKIPPED_AS_DELETED
 from kschedx.model.snapshot import kinds
 from kschedx.model.snapshot import unknown_fields as unknown
 from kschedx.model.snapshot.events import FAILED_CREATE
@@ -30,7 +31,7 @@ from kschedx.model.snapshot.snapshot import Source
 from kschedx.model.snapshot.unknown_fields import NO_NAME, UNNAMED
 
 REPLICATION_CONTROLLER: Final = "ReplicationController"
-_POD_DELETED: Final = re.compile(r"(?:Deleted pod: |skip schedule deleting pod: \S+/)(\S+)")
+_POD_DELETED: Final = re.compile(rf"(?:Deleted pod: |{SKIPPED_AS_DELETED} \S+/)(\S+)")
 """Pattern of the messages of events which say that a pod is deleted. The group is its name."""
 _SYSTEM_NAMESPACE: Final = "kube-system"
 """The namespace that users often list in addition to the one with their problem."""

@@ -43,6 +43,8 @@ NO_TYPES: Final = "NoCompatibleInstanceTypes"
 """The reason with which Karpenter reports a NodePool that has no available offering."""
 NO_QUOTA_FOR_SCOPES: Final = "insufficient quota to match these scopes"
 """The API server's refusal of a pod that it admits only under a ResourceQuota with some scope."""
+SKIPPED_AS_DELETED: Final = "skip schedule deleting pod:"
+"""The start of the scheduler's message on a pod that is deleted before it has got a node."""
 KARPENTER_COMPONENTS: Final = ("karpenter", "eks-auto-mode/compute")
 """The source components of Karpenter's events.
 

@@ -6,6 +6,7 @@
 - the Warnings of other objects;
 - the few Events that report a preemption, scaling, a scale-up for another replica, a node that has
   gone, or a launch that has failed;
+- the scheduler's Events in pasted text about pods that were deleted while they were Pending;
 - for each program that names its instance in Events, the latest Event of each reason. It shows
   which pod runs the program.
 
@@ -13,7 +14,7 @@ The *subject* of an Event is the object that it is about, its `involvedObject`.
 """
 
 from collections import Counter
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Container, Iterable, Iterator, Mapping
 from functools import lru_cache
 from typing import Any, Final
 
@@ -33,6 +34,7 @@ from kschedx.model.ecosystem.event_phrases import (
     NO_CAPACITY,
     NO_TYPES,
     NODE_HISTORY,
+    SKIPPED_AS_DELETED,
 )
 from kschedx.model.snapshot.kinds import BY_TYPE, POD_OWNERS, WORKLOADS, Kind
 from kschedx.model.snapshot.snapshot import Snapshot
@@ -113,6 +115,19 @@ def with_relevant_events(snapshot: Snapshot) -> Snapshot:
     return snapshot.with_objects(_pods_with_rebuilt_conditions(snapshot, events.values()))
 
 
+def pods_deleted_while_pending(snapshot: Snapshot) -> set[tuple[str, str]]:
+    """Return the namespace and name of each pod that the scheduler has skipped, and that is gone.
+
+    Only pasted Events count, which have no uid. Those of a whole cluster are mostly of no interest.
+    """
+    skipped = {
+        (event.namespace, event.involved_object.name)
+        for event in snapshot.all(Event).values()
+        if event.message.startswith(SKIPPED_AS_DELETED) and not event.metadata.uid
+    }
+    return {pod for pod in skipped if snapshot.get(Pod, "/".join(pod)) is None}
+
+
 def _select_events(snapshot: Snapshot) -> dict[str, Event]:
     """Return the Events to keep by key, each with `involved_object` set to its subject."""
     pods = snapshot.all(Pod).values()
@@ -125,6 +140,8 @@ def _select_events(snapshot: Snapshot) -> dict[str, Event]:
     stand_ins = _stand_ins_for_preempted_pods(pods) if has_preemptions else {}
     owners_of_pending_pods = {pod.metadata.controller for pod in pods if pod.pending} - {None}
 
+    deleted_pods = pods_deleted_while_pending(snapshot)
+
     events: dict[str, Event] = {}
     latest_key_by_reporter: dict[tuple[str, ...], str] = {}
     for key, event in sorted(snapshot.all(Event).items(), key=lambda pair: pair[1].last_seen_at):
@@ -134,7 +151,7 @@ def _select_events(snapshot: Snapshot) -> dict[str, Event]:
             prefix = _name_prefix(event.namespace, event.involved_object.name)
             # Removing a second part of the name leads from a ReplicaSet to its Deployment.
             subject = stand_ins.get(prefix) or stand_ins.get(_name_prefix(*prefix))
-        reference = _subject_if_always_kept(event)
+        reference = _subject_if_always_kept(event, deleted_pods)
         if reference is not None:
             events[key] = replace(event, involved_object=reference)
             continue
@@ -174,12 +191,17 @@ def _shows_reporting_pod(event: Event) -> bool:
     return names_instance and event.component != "kubelet"
 
 
-def _subject_if_always_kept(event: Event) -> ObjectReference | None:
+def _subject_if_always_kept(
+    event: Event, deleted_pods: Container[tuple[str, str]]
+) -> ObjectReference | None:
     """Return the subject of an Event that is kept even if the snapshot lacks that object.
 
-    These Events report a lost node or a failure of an autoscaler. Return None for all others.
+    These Events report a lost node, a failure of an autoscaler, or why one of `deleted_pods` had no
+    node. Return None for all others.
     """
     reference = event.involved_object
+    if event.reason == _FAILED_SCHEDULING and (event.namespace, reference.name) in deleted_pods:
+        return reference
     kind = reference.kind.partition(".")[0]
     if event.reason in NODE_HISTORY and reference.kind == Node.kind_name:
         return ObjectReference(Node.kind_name, "", reference.name)
