@@ -28,8 +28,10 @@ from kschedx.diagnosis.leads.actors import Actor
 from kschedx.diagnosis.leads.certainty import Certainty
 from kschedx.diagnosis.reported.recorded import quoted_reason
 from kschedx.diagnosis.situation import Situation
+from kschedx.model.api.pod import Pod
 from kschedx.model.api.quantity import PODS
 from kschedx.model.cluster.status.events import latest_event
+from kschedx.model.cluster.status.programs import has_word
 from kschedx.model.cluster.wording.command_line import (
     NO_COMMAND,
 )
@@ -245,6 +247,13 @@ def check_component_step(actor: Actor) -> ManualStep:
         look_for = "the last error, and whether it repeats"
         return reading_step(f"Check the log of {name}", log_command(actor.pod), look_for=look_for)
     notes = [Row(Label.NOTE, known.check_advice)] if known.check_advice else []
+    if pod := _pod_of_likely_program(actor):
+        return reading_step(
+            f"Read the log of pod {pod.key}, which by its name may be {name}",
+            log_command(pod),
+            *notes,
+            look_for="the last error, and whether it repeats",
+        )
     if known.may_be_hidden:
         notes.append(ASK_PROVIDER)
     action = f"Check that {name} runs, and read its log"
@@ -254,6 +263,19 @@ def check_component_step(actor: Actor) -> ManualStep:
     if command:
         return reading_step(action, command, *notes, look_for="a Renew Time of seconds ago")
     return find_pods_step(action, *notes)
+
+
+def _pod_of_likely_program(actor: Actor) -> Pod | None:
+    """Return a Ready pod of the central program whose name suits the actor's name and its work.
+
+    Return None if there is no such program, or if a Lease shows better who does the work.
+    """
+    program = actor.program
+    if program is None or program.per_node or actor.need.duty.per_node or actor.lease is not None:
+        return None
+    if not any(has_word(program.name, word) for word in actor.need.duty.words.split()):
+        return None
+    return next((pod for pod in program.pods if pod.ready), None)
 
 
 def find_pods_step(action: str, *notes: Row) -> ManualStep:
