@@ -28,6 +28,7 @@ from kschedx.model.api.pod import (
     Toleration,
     TopologySpreadConstraint,
 )
+from kschedx.model.api.selectors import may_match
 from kschedx.model.api.workloads.workload import TEMPLATE_HASH_LABEL, Workload
 from kschedx.model.cluster.scheduling.placement import (
     HOSTNAME,
@@ -334,8 +335,20 @@ class DropPodAffinity(AffinityEdit):
     def drawback(self) -> str:
         domain = topology_word(self.topology_key)
         if self.is_anti_affinity:
-            return f"the pods may share one {domain}, and fail together"
+            return f"it may share a {domain} with those pods"
         return f"it may no longer share a {domain} with those pods"
+
+    def drawbacks(self, pod: Pod) -> Iterator[str]:
+        affinity = pod.spec.affinity and pod.spec.affinity.pod_anti_affinity
+        terms = affinity.required if affinity and self.is_anti_affinity else ()
+        keeps_replicas_apart = any(
+            term.topology_key == self.topology_key and may_match(term.label_selector, pod.labels)
+            for term in terms
+        )
+        if keeps_replicas_apart:
+            yield f"the pods may share one {topology_word(self.topology_key)}, and fail together"
+        else:
+            yield self.drawback
 
     def loosen(self, affinity: Affinity) -> Affinity:
         return affinity.without_required_pod_terms(self.topology_key, anti=self.is_anti_affinity)
