@@ -242,6 +242,8 @@ For example, nodes with the taints team=a, team=b, team=c and team=d are reporte
 """
 
 
+_Rule = tuple[str, str]
+"""The code and the short label of a cause, which are equal on all nodes that one rule excludes."""
 _GroupKey = tuple[FunnelStage, str, str]
 """The category, the code and the short label of a cause."""
 
@@ -338,7 +340,7 @@ def _main_causes(
 ) -> list[tuple[AlikeNodes, _MainCause]]:
     """Return each group of rejecting nodes with its main cause.
 
-    The main cause is normally the most permanent one. The steps below make three exceptions.
+    The main cause is normally the most permanent one. The steps below make four exceptions.
     """
     cordoned_control_plane = closed_control_plane(attempt.pod.pod, cluster)
     all_groups = attempt.grouped_traces.split_by(cordoned_control_plane, recoverable)
@@ -376,7 +378,54 @@ def _main_causes(
         main |= {
             name: _choose_main_cause(further, resource) for name, further in further_causes.items()
         }
+
+    # 4. A rule that excludes all the closest nodes by itself wins over the others of its category.
+    #    For example, it does not matter that a spread rule is checked first on some of them.
+    main |= _decisive_causes(main, causes, usable)
     return [(group, main[group.first_trace.node]) for group in groups]
+
+
+def _rule_of(cause: Cause) -> _Rule:
+    return cause.code, cause.short_label()
+
+
+def _rules_on_all(causes_by_node: Sequence[Sequence[Cause]]) -> set[_Rule]:
+    """Return the rules that reject the pod on each of the nodes; none if no node has a choice.
+
+    A lack of resources is left out, because the shortage decides which of them is named.
+    """
+    if all(len(causes) == 1 for causes in causes_by_node):
+        return set()
+    fewest = min(causes_by_node, key=len)
+    rules = {_rule_of(each) for each in fewest if not isinstance(each, room.InsufficientResource)}
+    for causes in causes_by_node:
+        if not rules:
+            break
+        rules.intersection_update(map(_rule_of, causes))
+    return rules
+
+
+def _decisive_causes(
+    main: Mapping[str, _MainCause], causes: Mapping[str, Sequence[Cause]], usable: Collection[str]
+) -> dict[str, _MainCause]:
+    """Return a new main cause for each node on which it hides a rule that excludes all nodes.
+
+    Only the available nodes count, of the `usable` ones or else of those that pass the most checks.
+    """
+    last_stage = max((cause.stage for cause in main.values()), default=None)
+    closest = usable or [name for name in main if main[name].stage is last_stage]
+    available = [name for name in closest if main[name].stage is not FunnelStage.STATE]
+    rules = _rules_on_all([causes[name] for name in available])
+    decisive = {}
+    for name in available if rules else ():
+        stage, main_cause = main[name]
+        if len(causes[name]) == 1 or room.exceeds_node(main_cause) or _rule_of(main_cause) in rules:
+            continue
+        for cause in causes[name]:
+            if _rule_of(cause) in rules and stage_of(cause) is stage:
+                decisive[name] = _MainCause(stage, cause)
+                break
+    return decisive
 
 
 def _outlasts_recovery(cause: Cause) -> bool:

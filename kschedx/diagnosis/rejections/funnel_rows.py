@@ -452,7 +452,10 @@ def _describe_labels(
 def _in_domain(topology_key: str, pod: str) -> Predicate:
     """Say where nodes are relative to a pod, as in "are in a zone with web-1"."""
     word = topology_word(topology_key)
-    return _have(pod) if word == "node" else _are(f"in a {word} with {pod}")
+    if word == "node":
+        return _have(pod)
+    noun = f"{word} domain" if word == topology_key else word
+    return _are(f"in a {noun} with {pod}")
 
 
 def _plural_of_domain(topology_key: str) -> str:
