@@ -80,6 +80,25 @@ _MANY_WORKLOADS: Final = 8
 """A fix that leaves this many workloads with the same risk is partial, even if none is better."""
 
 
+_FIRST_STEPS: Final = (
+    RemedyKind.CORRECT_VALUE,
+    RemedyKind.ROLLBACK,
+    RemedyKind.UNCORDON,
+    RemedyKind.ADD_TOLERATION,
+    RemedyKind.OPEN_NODE,
+)
+"""The kinds of fixes that remove a mistake or an obstacle, whatever else the workload needs."""
+
+
+def _only_swaps_pods(candidate: Fix, problem: Problem) -> bool:
+    """Return whether the candidate gets one pod a node, and leaves another Pending in its place."""
+    outcome = candidate.outcome
+    if outcome is None or not candidate.is_partial or candidate.remedy_kind in _FIRST_STEPS:
+        return False
+    is_asked_for = candidate.edits == (problem.asked_priority,)
+    return outcome.best_case.only_swaps_pods and not is_asked_for
+
+
 def _helps_only_some(candidate: Fix, problem: Problem, others: Sequence[Fix]) -> bool:
     """Return whether the candidate leaves pods or workloads with the problem.
 
@@ -419,6 +438,11 @@ FIX_RULES: Final = (
     # Law 1: the fix is for the risk that the answer's verdict names.
     LESSER_RISK,
     # Law 2: the fix solves the whole problem.
+    FixRule(
+        "another-pod-waits",
+        "It only leaves another pod of the same workload Pending.",
+        _only_swaps_pods,
+    ),
     FixRule(
         "whole",
         "It helps only some pods or workloads.",

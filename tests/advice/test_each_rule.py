@@ -26,7 +26,7 @@ from kschedx.advice.trial import Proof
 from kschedx.base.record import replace
 from tests import builders
 from tests.advice.cards import of_cell, of_release, why
-from tests.advice.objects import namespaced, quota
+from tests.advice.objects import namespaced, quota, tainted_node
 from tests.advice.on_call import recorded_answer
 from tests.advice.order_cases import after_deadlock, option
 from tests.cases.clusters import cluster_file
@@ -67,6 +67,18 @@ def beside_new_node(*candidates, **facts):
     """Return a problem that has these candidates, and a harmless one that reaches the goal."""
     known = [*candidates, option(RemedyKind.GROW_POOL)]
     return lambda: advise(KnownFixes(known, Problem(**facts)))
+
+
+def rollout_without_room_for_all():
+    """Stopping old pods places the first new one, but the node of the second takes no new pod."""
+    web, old_set, *old_pods = deployment("web", "3", "n1", "n2")
+    _, new_set, waiting = deployment("web", "3", "")
+    new_set, waiting = json.loads(json.dumps([new_set, waiting]).replace("web-old", "web-new"))
+    web["spec"]["template"] = new_set["spec"]["template"]
+    for spec in (web["spec"]["template"]["spec"], waiting["spec"]):
+        spec["containers"][0]["image"] = "app:2"
+    nodes = node("n1"), tainted_node("n2", "reserved")
+    why([*nodes, web, old_set, *old_pods, new_set, waiting], "deploy/web")
 
 
 def bare_pod_older_than_its_quota():
@@ -203,6 +215,7 @@ CASES = {
     "too-costly": Case(full_cluster_of_51_nodes, "raise-priority", DETAILS),
     "does-not-help": Case(recorded("cases/a07-topology-key-that-no-node-has"), "add-node"),
     "answers-the-verdict": Case(change("database-before-tools"), "restart-elsewhere"),
+    "another-pod-waits": Case(rollout_without_room_for_all, "set-strategy", DETAILS),
     "whole": Case(cell("try", "lower-quota.cronjob"), "lower-request"),
     "not-provable": Case(pasted("cordoned-1.34.txt"), "label-node", WARNINGS),
     "refused-anew": Case(bare_pod_older_than_its_quota, "lower-request"),

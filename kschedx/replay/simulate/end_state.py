@@ -112,6 +112,7 @@ class EndState(Record, dict=True):
                     if e.code == "bound"
                 )
             ),
+            only_swaps_pods=self._only_swaps_pods(pods_before),
             effects=self._effects(),
             preempted_pods=tuple(self._preempted_pods(evictions)),
             possible_victims=frozenset(
@@ -174,6 +175,16 @@ class EndState(Record, dict=True):
     def _updated_pods(self) -> Sequence[LivePod]:
         """The final pods that have the wanted revision."""
         return self._only_updated(self._final_pods)
+
+    def _only_swaps_pods(self, pods_before: Sequence[LivePod]) -> bool:
+        """Return whether the workload had a Pending pod, and only another pod is Pending now."""
+        placed_before = sum(bool(live.node) for live in pods_before)
+        placed_now = sum(bool(live.node) for live in self._final_pods)
+        waits_before_and_now = placed_before < len(pods_before) and placed_now < len(
+            self._final_pods
+        )
+        has_bound_pod = any(event.code == "bound" for event in self._own_events)
+        return waits_before_and_now and has_bound_pod and placed_now <= placed_before
 
     def _count_bound(self, pods_before: Iterable[LivePod]) -> int:
         """Count those of `pods_before` that were Pending, and have a node in the end."""

@@ -326,6 +326,8 @@ class Outcome(Record):
     """What Kueue does with the workload; null if it does not wait for Kueue."""
     nodes: Hidden[tuple[str, ...]] = ()
     """The nodes that the workload's pods get, in that order."""
+    only_swaps_pods: Hidden[bool] = False
+    """Whether a pod gets a node, another is left Pending, and no more pods have one than before."""
     pending_replacements: Hidden[tuple[str, ...]] = ()
     """The replacements of drained pods that get no node."""
     effects: Hidden[tuple[Effect, ...]] = ()
