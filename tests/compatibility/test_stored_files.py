@@ -50,6 +50,7 @@ SNAPSHOTS = {
     "2d5d63e13/policies.json": ("2d5d63e13/policies.json", 0),
     "a376556bf/links.json": ("a376556bf/links.json", 0),
     "770f232b8/namespaces.json": ("770f232b8/namespaces.json", 0),
+    "52a94e99f/references.json": ("52a94e99f/references.json", 1),
 }
 
 
@@ -285,3 +286,9 @@ def test_an_old_snapshot_says_which_namespaces_it_has(
     run(["try", "-f", file, "--no-fixes", "-o", "json", command])
 
     assert json.loads(capsys.readouterr().out)["assessment"]["verdict"] == verdict
+
+
+def test_references_of_an_old_snapshot_are_read(capsys: pytest.CaptureFixture[str]) -> None:
+    run(["why", "deploy/tools/wiki", "-f", str(FOLDER / "52a94e99f" / "references.json")])
+
+    assert "/containers/0/envFrom/0/configMapRef/name" in capsys.readouterr().out
