@@ -163,8 +163,9 @@ class RecreatePods(Edit):
 
     def _may_get_old_revision(self, workload: Workload) -> bool:
         suffixes = (key.rpartition("-")[2] for key in self.pods)
+        ordinals = (parse_integer(suffix) for suffix in suffixes if suffix.isdecimal())
         return any(
-            workload.may_recreate_old_revision(parse_integer(suffix), self.restored_revision)
-            for suffix in suffixes
-            if suffix.isdecimal()
+            workload.may_recreate_old_revision(ordinal, self.restored_revision)
+            for ordinal in ordinals
+            if ordinal is not None
         )

@@ -63,7 +63,7 @@ def find_recreatable(target: ObjectIdentity, pod: Pod, snapshot: Snapshot) -> Ob
     item = kind and snapshot.get(kind, f"{target.namespace}/{target.name}")
     if item is None or not _loses_nothing(item, snapshot):
         return None
-    if not pod.metadata.uid and not (kind is CronJob and item.metadata.uid):
+    if not pod.metadata.uid and not (runs_on_schedule(item) and item.metadata.uid):
         return None  # a stored CronJob can be patched before its next pod exists
     return pod if kind is Pod else item
 
