@@ -95,6 +95,7 @@ CLUSTERS: dict[str, Callable[[], Iterable[Raw]]] = {
     **{f"platform-{n}.json": partial(platform.cluster, nodes=n) for n in PLATFORM_NODES},
     "platform-manifests.json": platform.manifests,
     "volcano.json": volcano.cluster,
+    "volcano-full.json": volcano.full_cluster,
     "kueue.json": kueue.cluster,
     "kueue-fair.json": partial(kueue.cluster, fair=True),
 }
@@ -402,6 +403,14 @@ ROWS = (
         "why-volcano",
         "`why` for a pod of Volcano: 2,000 nodes, 5,000 PodGroups, 20,000 pods",
         "kschedx why train-1-0 -f volcano.json --complete",
+    ),
+    Row(
+        "preempt-volcano",
+        "`preempt` for a gang of Volcano that evicts: 500 nodes, 50 queues, 5,000 pods",
+        "kschedx preempt pg/urgent -f volcano-full.json --complete",
+        AtMost(ratio=1.5),
+        beside="kschedx why pg/urgent -f volcano-full.json --complete",
+        against="`why` for the same gang",
     ),
     Row(
         "queues-kueue",

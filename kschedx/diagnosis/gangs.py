@@ -537,7 +537,7 @@ def _classify_group(
         return GroupState.MAKES_ROOM
     if not group.members and group.phase == "Inqueue":
         return GroupState.ADMITTED
-    if group.phase == "Completed":
+    if group.phase == "Completed" and not waiting:  # A minMember of 0 is complete at once.
         return GroupState.FINISHED
     running = sum(member.status in _STARTED_STATUSES for member in group.members)
     if running >= group.min_member and not waiting:

@@ -11,31 +11,26 @@ from functools import cached_property
 from typing import Final
 
 from kschedx.answers.pending.pod_groups import BatchSession
-from kschedx.base.record import Record, replace
+from kschedx.base.record import Record
 from kschedx.base.words import format_count, inflect, join_few_names, noun_and_names
-from kschedx.model.api.pod import Pod, PodStatus
+from kschedx.model.api.pod import Pod
 from kschedx.model.api.volcano import PodGroup
-from kschedx.model.api.workloads.job import Job
-from kschedx.model.cluster.mutations.new_pod import recreated_pod
 from kschedx.model.cluster.scheduling.pod_groups import (
-    VOLCANO_JOB_KIND,
     gang_name,
-    group_name,
-    job_of,
+    group_key,
+    is_of_volcano_job,
     minimum_field,
 )
-from kschedx.model.cluster.views.cluster_view import ClusterView
 from kschedx.model.cluster.wording.references import PodReference
 from kschedx.model.cluster.workloads.pod_workload import top_workload
 from kschedx.output.reports.gang_preemption import BrokenGang
 from kschedx.output.reports.victims import EvictedPod
 from kschedx.replay.engine.batch import GroupMember
+from kschedx.replay.simulate.batch_evictions import RESTART_JOB, BatchEvictions
 from kschedx.replay.simulate.victim import Aftermath
 from kschedx.rows.row import Label, Row
 from kschedx.rows.victim_table import AFTERMATH_WORDS, VictimLine, VictimTable, table_of_lines
 
-_RECREATING_KINDS: Final = (VOLCANO_JOB_KIND, "ReplicaSet", "StatefulSet", "DaemonSet", "Job")
-"""The controllers that are known to replace an evicted pod with one like it."""
 _COUNTED_STATUSES: Final = ("Running", "Bound", "Binding", "Succeeded")
 """Volcano's statuses of the pods that count towards the minimum of their gang."""
 
@@ -51,59 +46,20 @@ class Evictions(Record, dict=True):
     @cached_property
     def next_session(self) -> BatchSession:
         """The session after all pods that are evicted or terminating have ended."""
-        return self.session.on(self._cluster_afterwards())
+        return self.session.on(self._reactions.cluster_afterwards())
 
-    def _cluster_afterwards(self) -> ClusterView:
-        cluster = self.session.cluster
-        batch = self.session.batch
-        snapshot = cluster.snapshot
-        pods = snapshot.all(Pod)
-        evicted = [pods[eviction.pod] for eviction in batch.evictions]
-        replacements = [
-            recreated_pod(pod, snapshot) for pod in evicted if self._end_of(pod) is None
-        ]
-        started = [
-            replace(pods[key].with_spec(node_name=node), status=PodStatus(phase="Running"))
-            for key, node in batch.binds.items()
-        ]
-        nominated = [
-            replace(pods[member.pod], status=PodStatus("Pending", nominated_node_name=member.node))
-            for member in batch.groups[self.group].members
-            if member.status == "Pipelined" and member.pod in pods
-        ]
-        groups = [
-            replace(group, status=replace(group.status, phase=batch.groups[key].phase))
-            for key, group in snapshot.all(PodGroup).items()
-            if batch.groups[key].phase != group.status.phase
-        ]
-        ended = [pod.key for pod in (*evicted, *cluster.terminating)]
-        cluster = cluster.without_objects(Pod, ended)
-        return cluster.with_objects([*groups, *started, *nominated, *replacements])
-
-    def _end_of(self, pod: Pod) -> Aftermath | None:
-        """Return what becomes of an evicted pod if no replacement is replayed; otherwise None."""
-        controller = pod.metadata.controller
-        if controller is None:
-            return Aftermath.GONE
-        if controller.kind not in _RECREATING_KINDS:
-            return Aftermath.NOT_CHECKED
-        if controller.kind != Job.kind_name:
-            return None
-        job = self.session.cluster.snapshot.get(Job, f"{pod.namespace}/{controller.name}")
-        if job is None or job.spec.failure_rules or job.spec.backoff_limit_per_index is not None:
-            return Aftermath.NOT_CHECKED
-        # Each evicted pod counts as a failure.
-        lost = sum(other.metadata.controller == controller for other in self.victims)
-        return Aftermath.FAILS_JOB if job.status.failed + lost > job.spec.backoff_limit else None
+    @cached_property
+    def _reactions(self) -> BatchEvictions:
+        return BatchEvictions(self.session.batch, self.session.cluster)
 
     def _replacement(self, pod: Pod) -> GroupMember:
         """Return the state of a victim's replacement after the next session."""
-        members = self.next_session.batch.groups[_group_key(pod)].members
+        members = self.next_session.batch.groups[group_key(pod)].members
         return next(member for member in members if member.pod == pod.key)
 
     def _fate(self, pod: Pod) -> tuple[Aftermath, str]:
         """Return what becomes of a victim, and the node of its replacement if that is certain."""
-        if (end := self._end_of(pod)) is not None:
+        if (end := self._reactions.end_of(pod)) is not None:
             return end, ""
         batch = self.next_session.batch
         if pod.key in batch.binds:
@@ -117,7 +73,7 @@ class Evictions(Record, dict=True):
     def _evicts_in_turn(self, pod: Pod) -> list[str]:
         """Return the pods that the next session evicts for the gang of this victim."""
         batch = self.next_session.batch
-        members = {member.pod for member in batch.groups[_group_key(pod)].members}
+        members = {member.pod for member in batch.groups[group_key(pod)].members}
         return [eviction.pod for eviction in batch.evictions if eviction.for_pod in members]
 
     @cached_property
@@ -125,10 +81,12 @@ class Evictions(Record, dict=True):
         """The gangs that need several pods, and are left with too few."""
         groups = self.session.cluster.snapshot.all(PodGroup)
         broken = []
-        for key, lost in Counter(map(_group_key, self.victims)).items():
+        for key, lost in Counter(map(group_key, self.victims)).items():
             group = self.session.batch.groups[key]
             remaining = sum(member.status in _COUNTED_STATUSES for member in group.members)
             was_whole = remaining + lost >= group.min_member > 1
+            if key in self._reactions.job_actions:
+                remaining = 0
             if was_whole and remaining < group.min_member:
                 name = gang_name(groups[key], self._namespace)
                 broken.append(BrokenGang(key, group.min_member, remaining, name))
@@ -140,12 +98,12 @@ class Evictions(Record, dict=True):
 
     def evicted_pods(self) -> Iterator[EvictedPod]:
         for pod in self.victims:
-            end = self._end_of(pod)
+            end = self._reactions.end_of(pod)
             nodes: tuple[str, ...] = ()
             message = "not checked"
             if end is None:
                 batch = self.next_session.batch
-                message = batch.groups[_group_key(pod)].message
+                message = batch.groups[group_key(pod)].message
                 if pod.key in batch.binds:
                     nodes, message = (
                         self._replacement(pod).tied_nodes or (batch.binds[pod.key],),
@@ -161,13 +119,17 @@ class Evictions(Record, dict=True):
         lines = []
         for pod in self.victims:
             aftermath, new_node = self._fate(pod)
-            group = self.session.batch.groups[_group_key(pod)]
+            group = self.session.batch.groups[group_key(pod)]
             words = AFTERMATH_WORDS[aftermath]
             if new_node not in ("", pod.spec.node_name):
                 words = f"moves to {new_node}"
-            if group.key in broken:
+            action = self._reactions.job_actions.get(group.key)
+            remaining = sum(member.status in _COUNTED_STATUSES for member in group.members)
+            if action:
+                words = f"{words}; its job restarts" if action == RESTART_JOB else "its job ends"
+            elif group.key in broken:
                 words += "; breaks its gang"
-            elif sum(m.status in _COUNTED_STATUSES for m in group.members) >= group.min_member > 0:
+            elif remaining >= group.min_member > 0:
                 words += "; its gang keeps enough pods"
             workload = top_workload(pod, snapshot)
             node = pod.spec.node_name
@@ -196,18 +158,24 @@ class Evictions(Record, dict=True):
                 pods = format_count(gang.remaining, "pod")
                 text = f"{gang.name} keeps {pods}, below {minimum}: Volcano evicts pods, not gangs"
                 yield Row(Label.HARM, text, is_from_simulation=True)
-        one_per_gang = {_group_key(pod): pod for pod in self.victims if not self._end_of(pod)}
+        for key in dict.fromkeys(map(group_key, self.victims)):
+            if action := self._reactions.job_actions.get(key):
+                name = gang_name(groups[key], self._namespace)
+                text = f"{name} stops all its pods, as its policy for PodEvicted is {action}"
+                yield Row(Label.HARM, text)
+        one_per_gang = {
+            group_key(pod): pod for pod in self.victims if not self._reactions.end_of(pod)
+        }
         for key, pod in one_per_gang.items():
             if further := self._evicts_in_turn(pod):
                 name = gang_name(groups[key], self._namespace)
                 text = f"{name} evicts {noun_and_names('pod', further)} in turn"
                 yield Row(Label.THEN, text, is_from_simulation=True)
-        owned = [groups[key] for key in one_per_gang if job_of(groups[key], snapshot)]
-        if owned:
-            jobs = join_few_names([gang_name(group, self._namespace) for group in owned])
-            text = f"no policy of {jobs} restarts or ends the whole job on PodEvicted"
-            yield Row(Label.ASSUMES, text)
-
-
-def _group_key(pod: Pod) -> str:
-    return f"{pod.namespace}/{group_name(pod)}"
+        jobs = [
+            gang_name(groups[key], self._namespace)
+            for key in one_per_gang
+            if is_of_volcano_job(groups[key]) and key not in self._reactions.job_actions
+        ]
+        if jobs:  # The input may lack the Job, and older snapshots lack its policies.
+            text = f"no policy of {join_few_names(jobs)} stops the whole job on PodEvicted"
+            yield Row(Label.ASSUMES, text, is_detail=True)

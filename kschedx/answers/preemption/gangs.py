@@ -6,6 +6,7 @@ one "session", which `why` replays too. Both commands take their reasons and fix
 
 from collections.abc import Sequence
 from functools import partial
+from typing import Final
 
 from kschedx.advice.edits.priority import RaisePriority
 from kschedx.advice.edits.queues import RaiseGroupPriority
@@ -29,6 +30,7 @@ from kschedx.model.api.scheduling import PriorityClass
 from kschedx.model.api.volcano import PodGroup
 from kschedx.model.cluster.scheduling.pod_groups import (
     gang_name,
+    group_key,
     group_name,
     new_group,
     with_created_pods,
@@ -43,13 +45,13 @@ from kschedx.output.reports.settled import Settled
 from kschedx.replay.engine.causes.queues import GroupMissing
 from kschedx.rows.row import Label, Row, in_label_order
 
-_RESULT_WITHOUT_EVICTIONS = {
+_RESULT_WITHOUT_EVICTIONS: Final = {
     GroupState.RUNS: GangResult.NOT_WAITING,
     GroupState.FINISHED: GangResult.NOT_WAITING,
     GroupState.STARTS: GangResult.FITS,
     GroupState.MAKES_ROOM: GangResult.UNDER_WAY,
 }
-_PLUGINS_THAT_PROTECT = ("cdp", "pdb")
+_PLUGINS_THAT_PROTECT: Final = ("cdp", "pdb")
 """The plugins that are not replayed and never block a gang, but may protect its victims."""
 
 
@@ -70,7 +72,7 @@ def preempt_for_gang(
     if isinstance(target, Pod) and not group_name(target):
         target, cluster = _with_own_group(target, cluster)
         notes = *notes, Row(Label.ASSUMES, "Volcano's controller creates a PodGroup for the pod")
-    key = f"{target.namespace}/{group_name(target)}" if isinstance(target, Pod) else key_of(target)
+    key = group_key(target) if isinstance(target, Pod) else key_of(target)
     pod = target if isinstance(target, Pod) else _first_waiting_pod(key, cluster)
     group = cluster.snapshot.get(PodGroup, key)
     build = partial(
@@ -119,7 +121,7 @@ def _first_waiting_pod(group: str, cluster: ClusterView) -> Pod | None:
 
 def _waiting_pods(group: str, cluster: ClusterView) -> list[Pod]:
     pods = (view.pod for view in cluster.waiting.values())
-    return [pod for pod in pods if f"{pod.namespace}/{group_name(pod)}" == group]
+    return [pod for pod in pods if group_key(pod) == group]
 
 
 def _with_own_group(pod: Pod, cluster: ClusterView) -> tuple[Pod, ClusterView]:

@@ -125,17 +125,29 @@ class Queue(Object, frozen=True, kw_only=True):
     status: QueueStatus = QueueStatus()
 
 
+class LifecyclePolicy(Struct, frozen=True):
+    """What a Volcano Job does on an event such as PodEvicted. The event "*" stands for all."""
+
+    action: str = ""
+    event: str = ""
+    events: tuple[str, ...] = ()
+    timeout: str | None = None
+    """How long the action is put off; None to act at once."""
+
+
 class TaskSpec(Struct, frozen=True):
     name: str = ""
     replicas: Int32 = 0
     min_available: Int32 | None = None
     template: PodTemplate = PodTemplate()
+    policies: tuple[LifecyclePolicy, ...] = ()
 
 
 class VolcanoJobSpec(Struct, frozen=True):
     scheduler_name: str = ""
     min_available: Int32 = 0
     tasks: tuple[TaskSpec, ...] = ()
+    policies: tuple[LifecyclePolicy, ...] = ()
     queue: str = ""
     priority_class_name: str = ""
     network_topology: NetworkTopology | None = None

@@ -95,7 +95,9 @@ _FIELDS_BY_CATEGORY: Final[Mapping[TextCategory, str]] = {
         PersistentCSI.volume_handle PersistentDisk.disk_uri PersistentDisk.volume_id
         PersistentDisk.volume_path PortworxVolume.volume_id VsphereVolume.volume_path
     """,
-    TextCategory.DURATION: "PodMetrics.window RolloutPause.duration WaitForPodsReady.timeout",
+    TextCategory.DURATION: """
+        LifecyclePolicy.timeout PodMetrics.window RolloutPause.duration WaitForPodsReady.timeout
+    """,
     TextCategory.DRIVER: """
         AllocatedDeviceStatus.driver CSINodeDriver.name CSIVolume.driver
         DeviceRequestAllocationResult.driver DeviceTaintSelector.driver PersistentCSI.driver
@@ -296,6 +298,7 @@ _FIELDS_BY_CATEGORY: Final[Mapping[TextCategory, str]] = {
         TopologySpreadConstraint.node_taints_policy TopologySpreadConstraint.when_unsatisfiable
         VolcanoJobState.phase VolumeMount.bind_mount_options Waiting.reason WorkloadCondition.reason
         WorkloadCondition.status WorkloadCondition.type
+        LifecyclePolicy.action LifecyclePolicy.event LifecyclePolicy.events
         ExitCodes.operator FailureCondition.type FailureRule.action JobSpec.pod_replacement_policy
         CronJobSpec.concurrency_policy GenericStatus.phase Terminated.reason
         AdmissionCheckState.state AdmissionScope.admission_mode BorrowWithinCohort.policy

@@ -41,9 +41,10 @@ from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.advice.trials.amounts import fit_amounts
 from kschedx.advice.trials.review import Review
 from kschedx.advice.trials.search import ProposedEdits, SearchLimits, Solver, search
-from kschedx.base.record import replace
+from kschedx.base.record import Record, replace
 from kschedx.base.similar import closest_names
 from kschedx.base.work import stop_if_out_of_work
+from kschedx.diagnosis.gangs import binds_and_evictions
 from kschedx.diagnosis.rejections.closest_nodes import PodAndRejectingNode
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.quantity import scheduler_amount
@@ -72,6 +73,7 @@ from kschedx.replay.engine.causes.queues import (
     QueueShortage,
 )
 from kschedx.replay.engine.scheduler import Scheduler
+from kschedx.replay.simulate.batch_evictions import BatchEvictions
 from kschedx.replay.simulate.outcome import Outcome, Stop, StopCode
 from kschedx.rows.row import Label, Row
 
@@ -87,6 +89,14 @@ _MAX_EVICTION_FIXES: Final = 4
 """Maximum number of sets of edits that the search tries in order to allow evictions."""
 _SWITCH_BY_ACTION: Final = {"preempt": "enablePreemptable", "reclaim": "enableReclaimable"}
 """The setting that gives a plugin a say in the victims of each action."""
+
+
+class _Session(Record):
+    """A replayed session, with the edited cluster and scheduler."""
+
+    cluster: ClusterView
+    scheduler: Scheduler
+    batch: Batch
 
 
 @dataclass
@@ -121,7 +131,11 @@ class GroupSolver(Solver[ProposedEdits]):
     def replay(self, proposed: ProposedEdits) -> Fix | None:
         """Return the edits as a fix with the mildest amounts; None if they start no further pod."""
         session_with = cache(self._session_with)
-        outcome_with = cache(lambda edits: self._outcome_in(session_with(edits) or self.batch))
+
+        @cache
+        def outcome_with(edits: Edits) -> Outcome:
+            session = session_with(edits)
+            return self._outcome_in(session.batch if session else self.batch)
 
         def helps(edits: Edits) -> bool:
             return outcome_with(edits).placed > self._outcome_without_edits.placed
@@ -135,8 +149,9 @@ class GroupSolver(Solver[ProposedEdits]):
         edits = fit_amounts(proposed.edits, starts_all, more_pods) or fit_amounts(
             proposed.edits, helps, more_pods
         )
-        if not edits or (batch := session_with(edits)) is None:
+        if not edits or (session := session_with(edits)) is None or self._evicts_in_vain(session):
             return None
+        batch = session.batch
 
         losers = groups_that_lose(self.group.key, self.batch, batch)
         drawbacks = tuple(group_prices(edits[0], losers))
@@ -320,7 +335,7 @@ class GroupSolver(Solver[ProposedEdits]):
     def _outcome_without_edits(self) -> Outcome:
         return self._outcome_in(self.batch)
 
-    def _session_with(self, edits: Edits) -> Batch | None:
+    def _session_with(self, edits: Edits) -> _Session | None:
         """Return the session that decides about the group's pods after the edits.
 
         Return None if the session has no such group, or if the pods that it would get are unknown.
@@ -334,15 +349,26 @@ class GroupSolver(Solver[ProposedEdits]):
         for edit in edits:
             if isinstance(edit, SettingsEdit):
                 scheduler = edit.apply_to_scheduler(scheduler)
-        batch = self._run_session(cluster, scheduler)
-        group = batch.groups.get(self.group.key)
+        session = self._run_session(cluster, scheduler)
+        group = session.batch.groups.get(self.group.key)
         if group is None:
             return None
         if not group.members and group.phase == "Inqueue":
             # The job creates its pods now; they are scheduled in the next session.
             with_pods = with_created_pods(self.group.key, cluster, self.server)
             return None if with_pods is None else self._run_session(with_pods, scheduler)
-        return batch
+        return session
+
+    def _evicts_in_vain(self, session: _Session) -> bool:
+        """Return whether the session evicts for the group, which yet gets no node afterwards."""
+        key = self.group.key
+        nodes, victims = binds_and_evictions(session.batch.groups[key], session.batch)
+        if nodes or not victims:
+            return False
+        cluster = BatchEvictions(session.batch, session.cluster).cluster_afterwards()
+        batch = self._run_session(cluster, session.scheduler).batch
+        nodes, _ = binds_and_evictions(batch.groups[key], batch)
+        return not nodes
 
     def _outcome_in(self, batch: Batch) -> Outcome:
         """Return how far the group gets in a session.
@@ -386,10 +412,10 @@ class GroupSolver(Solver[ProposedEdits]):
             nodes=tuple(dict.fromkeys(member.node for member in placed)),
         )
 
-    def _run_session(self, cluster: ClusterView, scheduler: Scheduler) -> Batch:
+    def _run_session(self, cluster: ClusterView, scheduler: Scheduler) -> _Session:
         stop_if_out_of_work()
         self.sessions += 1
-        return scheduler.run_batch_session(cluster)
+        return _Session(cluster, scheduler, scheduler.run_batch_session(cluster))
 
 
 def _raise_queue_amounts(

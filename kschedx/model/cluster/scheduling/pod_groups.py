@@ -44,6 +44,11 @@ def group_name(pod: Pod) -> str:
     return pod.metadata.annotations.get(GROUP_ANNOTATION, "")
 
 
+def group_key(pod: Pod) -> str:
+    """Return the "namespace/name" of the pod's PodGroup."""
+    return f"{pod.namespace}/{group_name(pod)}"
+
+
 def unread_kinds(snapshot: Snapshot) -> tuple[str, ...]:
     """Return which of Volcano's kinds PodGroup and Queue were not fetched for the snapshot."""
     return tuple(kind.kind_name for kind in (PodGroup, Queue) if not snapshot.was_read(kind))
@@ -159,8 +164,13 @@ def gang_name(group: PodGroup, namespace: str = "") -> str:
 
 def minimum_field(group: PodGroup) -> str:
     """Return the field in which users set how many pods the PodGroup needs."""
+    return "minAvailable" if is_of_volcano_job(group) else "minMember"
+
+
+def is_of_volcano_job(group: PodGroup) -> bool:
+    """Return whether a Volcano Job owns the PodGroup, even if the snapshot lacks that Job."""
     owner = group.metadata.controller
-    return "minAvailable" if owner and owner.kind == VOLCANO_JOB_KIND else "minMember"
+    return owner is not None and owner.kind == VOLCANO_JOB_KIND
 
 
 def with_created_pods(key: str, cluster: ClusterView, server: Release) -> ClusterView | None:

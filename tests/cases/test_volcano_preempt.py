@@ -1,0 +1,334 @@
+"""`preempt` for a gang of Volcano: whom it evicts, what follows, or which rule forbids it."""
+
+import json
+from pathlib import Path
+from typing import Any, Final
+
+import pytest
+
+from tests.form import form_faults
+from tests.output.render.schemas import checked
+from tests.questions import ask, ask_about
+from tests.replay.schedulers.volcano.objects import Object, gang, node, queue
+from tests.screens import flat
+
+ALL_ACTIONS: Final = "enqueue, allocate, preempt, reclaim, backfill"
+GANG_OFF: Final = "{name: gang, enablePreemptable: false, enableReclaimable: false}"
+REPLICA_SET: Final = {"apiVersion": "apps/v1", "kind": "ReplicaSet"}
+AVOIDS_OLD: Final = {
+    "podAntiAffinity": {
+        "requiredDuringSchedulingIgnoredDuringExecution": [
+            {
+                "labelSelector": {"matchLabels": {"job": "old"}},
+                "topologyKey": "kubernetes.io/hostname",
+            }
+        ]
+    }
+}
+
+
+def settings(
+    actions: str = ALL_ACTIONS,
+    first: str = "{name: priority}, {name: gang}, {name: conformance}",
+    second: str = "{name: overcommit}, {name: predicates}, {name: proportion}",
+) -> Object:
+    text = f'actions: "{actions}"\ntiers: [{{plugins: [{first}]}}, {{plugins: [{second}]}}]'
+    metadata = {"name": "volcano-scheduler-configmap", "namespace": "volcano-system"}
+    data = {"volcano-scheduler.conf": text}
+    return {"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata, "data": data}
+
+
+def priority_class(name: str, value: int, **fields: Any) -> Object:
+    kind = {"apiVersion": "scheduling.k8s.io/v1", "kind": "PriorityClass"}
+    return {**kind, "metadata": {"name": name}, "value": value, **fields}
+
+
+def with_spec(objects: list[Object], **spec: Any) -> list[Object]:
+    """Return a gang whose PodGroup has these further fields."""
+    objects[0]["spec"] |= spec
+    return objects
+
+
+def annotated(objects: list[Object], **annotations: str) -> list[Object]:
+    for pod in objects[1:]:
+        pod["metadata"]["annotations"] = pod["metadata"]["annotations"] | annotations
+    return objects
+
+
+def owned(objects: list[Object], owner: Object = REPLICA_SET) -> list[Object]:
+    for pod in objects[1:]:
+        reference = {**owner, "name": "old", "uid": "owner", "controller": True}
+        pod["metadata"]["ownerReferences"] = [reference]
+    return objects
+
+
+def old(least: int = 1, **fields: Any) -> list[Object]:
+    """Return a gang of four pods that fills the node."""
+    return gang("old", "1", "1", "1", "1", on="n1", least=least, **fields)
+
+
+def new(*cpu: str, **fields: Any) -> list[Object]:
+    """Return the gang that waits. It has a high priority."""
+    return with_spec(gang("new", *(cpu or ("1",)), **fields), priorityClassName="high")
+
+
+def cluster(*objects: Object) -> list[Object]:
+    """Return the objects, with a node, two queues and settings unless they have their own."""
+    defaults = node("n1"), queue("q"), queue("other"), priority_class("high", 100), settings()
+    return list({(o["kind"], o["metadata"]["name"]): o for o in (*defaults, *objects)}.values())
+
+
+def report_on(folder: Path, objects: list[Object], *arguments: str) -> dict[str, Any]:
+    answer = ask_about(folder, cluster(*objects), "preempt", "pg/new", "-o", "json", *arguments)
+    return checked(answer.out)
+
+
+CAPACITY_FIRST: Final = settings(first="{name: gang}, {name: capacity}", second="")
+FORBIDDEN: Final[dict[str, tuple[list[Object], str, str]]] = {
+    "no preempt": (
+        [settings("enqueue, allocate, reclaim"), *old(), *new()],
+        "action-not-configured",
+        "the actions in Volcano's configuration lack preempt",
+    ),
+    "no reclaim": (
+        [settings("enqueue, allocate, preempt"), *old(queue="other"), *new()],
+        "action-not-configured",
+        "lack reclaim",
+    ),
+    "not enqueued": (
+        [*old(), *with_spec(new(), minResources={"cpu": "2"})],
+        "group-not-admitted",
+        "the gang is not enqueued",
+    ),
+    "at its minimum": ([*old(4), *new()], "group-at-minimum", "below its minMember of 4"),
+    "at its minimum after one eviction": (
+        [*old(3), *new("1", "1")],
+        "group-at-minimum",
+        "the gang plugin protects PodGroup old",
+    ),
+    "equal priority": (
+        [*with_spec(old(), priorityClassName="high"), *new()],
+        "priority-not-lower",
+        "its priority of 100 (priorityClassName high) is not above the 100 of PodGroup old",
+    ),
+    "system pods": (
+        [*old(priorityClassName="system-node-critical"), *new()],
+        "system-pod",
+        "the conformance plugin protects",
+    ),
+    "drf": (
+        [settings(first="{name: gang}, {name: drf}"), *old(), *new("3")],
+        "plugin-refuses",
+        "the drf plugin does not offer PodGroup old",
+    ),
+    "opted out": (
+        [*annotated(old(), **{"volcano.sh/preemptable": "false"}), *new()],
+        "not-preemptable",
+        'volcano.sh/preemptable: "false"',
+    ),
+    "not reclaimable": (
+        [queue("other", reclaimable=False), *old(queue="other"), *new()],
+        "queue-not-reclaimable",
+        "queue other has reclaimable: false",
+    ),
+    "own share, reached by the third pod": (
+        [*old(queue="other"), *new("1", "1", "1")],
+        "no-room-for-queue",
+        "queue q would exceed its share (by weight)",
+    ),
+    "own capability": (
+        [queue("q", capability={"cpu": "1"}), *old(queue="other"), *new("2")],
+        "no-room-for-queue",
+        "queue q would exceed its capability",
+    ),
+    "their share": (
+        [
+            CAPACITY_FIRST,
+            queue("q", deserved={"cpu": "2"}),
+            queue("other", deserved={"cpu": "4"}),
+            *old(queue="other"),
+            *new(),
+        ],
+        "queue-within-share",
+        "queue other has no more than its share (by deserved)",
+    ),
+    "never preempts": (
+        [*old(), *new(preemptionPolicy="Never")],
+        "never-preempts",
+        "pod new-worker-0 has preemptionPolicy Never",
+    ),
+    "beyond the minimum": (
+        [*gang("old", "3", on="n1", least=0), *new(on="n1"), new("1", "1")[2]],
+        "group-not-starving",
+        "the gang has its minMember of 1",
+    ),
+    "pods of another scheduler": (
+        [*old(schedulerName="default-scheduler")[1:], *new()],
+        "not-in-group",
+        "no PodGroup, and Volcano evicts only pods that have one",
+    ),
+    "too large": ([*old(), *new("5")], "no-node-even-if-empty", "no node would take pod"),
+    "anti-affinity": (
+        [*gang("old", "1", on="n1", least=0), *new(affinity=AVOIDS_OLD)],
+        "rule-outlives-victims",
+        "does not check those again after an eviction",
+    ),
+}
+
+
+@pytest.mark.parametrize("case", FORBIDDEN)
+def test_preempt_and_why_name_the_rule_that_forbids_evictions(case: str, tmp_path: Path) -> None:
+    objects, code, words = FORBIDDEN[case]
+
+    report = report_on(tmp_path, objects, "--no-fixes")
+    why = ask_about(tmp_path, cluster(*objects), "why", "pg/new", "--no-fixes", "--details").out
+    screen = ask_about(tmp_path, cluster(*objects), "preempt", "pg/new", "--no-fixes").out
+
+    assert report["message"].startswith("No: Volcano would evict nothing for PodGroup ml/new, as")
+    assert (report["gang"]["reasonCode"], report["evicted"]) == (code, [])
+    assert words in report["gang"]["reason"]
+    assert f"cannot help: {report['gang']['reason']}" in flat(why)
+    assert list(form_faults(screen)) == []
+
+
+@pytest.mark.parametrize(
+    ("case", "codes"),
+    [
+        ("no preempt", ["enable-action"]),
+        ("no reclaim", ["enable-action"]),
+        ("at its minimum", ["stop-protecting-gangs"]),
+        ("not reclaimable", ["make-reclaimable"]),
+    ],
+)
+def test_a_fix_lifts_the_rule_and_starts_the_gang(
+    case: str, codes: list[str], tmp_path: Path
+) -> None:
+    fixes = report_on(tmp_path, FORBIDDEN[case][0], "--all-fixes")["fixes"]["items"]
+
+    assert codes in [[step["code"] for step in fix["steps"]] for fix in fixes if fix["complete"]]
+
+
+def test_no_fix_enables_an_action_that_would_evict_nothing(tmp_path: Path) -> None:
+    objects = [settings("enqueue, allocate"), *with_spec(old(), priorityClassName="high"), *new()]
+
+    fixes = report_on(tmp_path, objects, "--all-fixes")["fixes"]["items"]
+
+    assert [step["code"] for fix in fixes for step in fix["steps"]] == ["add-node"]
+
+
+BREAKS_GANGS: Final = settings(first=f"{{name: priority}}, {GANG_OFF}")
+OPERATOR: Final = {"apiVersion": "kubeflow.org/v2beta1", "kind": "MPIJob"}
+PINNED: Final = {"kubernetes.io/hostname": "n1"}
+
+
+@pytest.mark.parametrize(
+    ("objects", "action", "then", "broken"),
+    [
+        ([*old(3), *new()], "preempt", "is gone for good", []),
+        ([*owned(old(3)), *new()], "preempt", "stays Pending; its gang keeps enough pods", []),
+        ([*owned(old(3, queue="other")), *new()], "reclaim", "stays Pending", []),
+        ([*owned(old(3), OPERATOR), *new()], "preempt", "not checked", []),
+        ([node("n2"), *owned(old(3)), *new(nodeSelector=PINNED)], "preempt", "moves to n2", []),
+        (
+            [BREAKS_GANGS, *owned(old(4)), *new()],
+            "preempt",
+            "stays Pending; breaks its gang",
+            [{"podGroup": "ml/old", "minMember": 4, "remaining": 3}],
+        ),
+    ],
+)
+def test_preempt_says_what_becomes_of_a_victim_and_its_gang(
+    objects: list[Object], action: str, then: str, broken: list[Object], tmp_path: Path
+) -> None:
+    report = report_on(tmp_path, objects)
+
+    assert report["message"].startswith(f"Yes: Volcano would evict 1 pod by its action {action}")
+    [line] = report["victimTable"]["pods"]
+    assert line["then"].startswith(then)
+    assert report["gang"]["brokenGangs"] == broken
+
+
+@pytest.mark.parametrize(
+    ("policy", "then", "remaining"),
+    [
+        ({"event": "PodFailed", "action": "AbortJob"}, "stays Pending; breaks its gang", 3),
+        ({"event": "PodEvicted", "action": "RestartJob"}, "stays Pending; its job restarts", 0),
+        ({"events": ["*"], "action": "AbortJob"}, "its job ends", 0),
+        ({"event": "*", "action": "AbortJob", "timeout": "5m"}, "not checked; breaks its gang", 3),
+    ],
+)
+def test_the_policy_of_a_volcano_job_decides_what_becomes_of_its_pods(
+    policy: Object, then: str, remaining: int, tmp_path: Path
+) -> None:
+    kind = {"apiVersion": "batch.volcano.sh/v1alpha1", "kind": "Job"}
+    job = kind | {"metadata": {"name": "old", "namespace": "ml"}, "spec": {"policies": [policy]}}
+
+    report = report_on(tmp_path, [BREAKS_GANGS, job, *owned(old(4), kind), *new()])
+
+    assert [line["then"] for line in report["victimTable"]["pods"]] == [then]
+    assert [gang["remaining"] for gang in report["gang"]["brokenGangs"]] == [remaining]
+
+
+def test_no_fix_allows_evictions_that_are_in_vain(tmp_path: Path) -> None:
+    unfair = settings(first="{name: gang}, {name: conformance}", second="{name: predicates}")
+    objects = [unfair, *owned(gang("early", "4", on="n1")), *new("4")]
+
+    fixes = report_on(tmp_path, objects, "--all-fixes")["fixes"]["items"]
+
+    assert "stop-protecting-gangs" not in [step["code"] for fix in fixes for step in fix["steps"]]
+
+
+def test_evictions_are_in_vain_if_the_victims_take_the_room_back(tmp_path: Path) -> None:
+    first = settings(first=f"{GANG_OFF}, {{name: conformance}}", second="{name: predicates}")
+    victim = owned(gang("early", "4", on="n1"))
+
+    report = report_on(tmp_path, [first, *victim, *new("4")])
+
+    assert report["gang"]["result"] == "evicts-in-vain"
+    assert "the replacements of the victims get the room" in report["message"]
+
+
+@pytest.mark.parametrize(
+    ("option", "opening"),
+    [
+        ("--priority-class=high", "Yes, with PriorityClass high (100):"),
+        ("--priority=7", "Yes, with a new PriorityClass of value 7:"),
+        ("--priority=0", "No, with a new PriorityClass of value 0:"),
+        ("--priority-class=polite", "No, with PriorityClass polite (500):"),
+    ],
+)
+def test_an_assumed_priority_is_that_of_the_pod_group(
+    option: str, opening: str, tmp_path: Path
+) -> None:
+    polite = priority_class("polite", 500, preemptionPolicy="Never")
+
+    report = report_on(tmp_path, [polite, *old(), *gang("new", "1")], option)
+
+    assert report["message"].startswith(opening)
+
+
+@pytest.mark.parametrize(
+    ("objects", "opening", "exit_code"),
+    [
+        (new("1", "1"), "Not needed: all 2 waiting pods of PodGroup ml/new would start", 0),
+        (new(on="n1"), "Not needed: no pod of PodGroup ml/new waits", 0),
+        ([*old(), *new()], "Yes", 1),
+        ([settings("enqueue, allocate, gangpreempt"), *old(), *new()], "Not known", 1),
+        ([settings(second="{name: pdb}"), *old(), *new()], "Perhaps", 1),
+        ([settings("enqueue, preempt"), *old(), *new()], "No: Volcano would preempt 1 pod", 1),
+        ([settings("enqueue, preempt, allocate"), *new()], "No: Volcano would evict nothing", 1),
+    ],
+)
+def test_verdict_and_exit_code(
+    objects: list[Object], opening: str, exit_code: int, tmp_path: Path
+) -> None:
+    answer = ask_about(tmp_path, cluster(*objects), "preempt", "pg/new", "--exit-code")
+
+    assert (flat(answer.out)[: len(opening)], answer.code) == (opening, exit_code)
+
+
+@pytest.mark.parametrize("target", [["vcjob/train"], ["job/ml/train"], ["ml/train-worker-0"], []])
+def test_a_job_and_its_pods_get_the_same_answer(target: list[str]) -> None:
+    report = json.loads(ask("preempt", *target, "-f", "example:gang", "-o", "json").out)
+
+    assert report["message"].startswith("No: Volcano would evict nothing for Volcano Job ml/train")
