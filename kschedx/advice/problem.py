@@ -65,6 +65,8 @@ class Problem(Record, kw_only=True):
     """The planned change that would cause the problem; None if the problem exists now."""
     asked_priority: RaisePriority | None = None
     """The priority that `kschedx preempt` has found, or was asked about."""
+    asks_for_evictions: bool = False
+    """Whether `kschedx preempt` asks about a gang, and so wants the fixes that evict."""
 
     # Why it happens.
     investigation: Investigation | None = None

@@ -98,15 +98,21 @@ def _not_enqueued(group: Group, words: _Words) -> NoEviction:
     return NoEviction(code, reason, (row,), is_obvious=True)
 
 
-def _by_protection(victims: Iterable[BatchVictim]) -> list[tuple[Cause, list[BatchVictim]]]:
+def _by_protection(victims: Sequence[BatchVictim]) -> list[tuple[Cause, list[BatchVictim]]]:
     """Return each kind of protection with its pods, the one that matters most first.
 
     That is one that alone keeps a pod from being evicted, and then the one with the most pods.
     """
     by_kind: dict[object, tuple[Cause, list[BatchVictim]]] = {}
     rank: dict[object, int] = {}
+    with_spare_pods = {
+        victim.group for victim in victims if not any(map(_is_at_minimum, victim.protected_by))
+    }
     for victim in victims:
         causes = victim.protected_by
+        if victim.group in with_spare_pods and len(causes) > 1:
+            # The minimum protects only the gang's last pods, and another rule all of them.
+            causes = tuple(cause for cause in causes if not _is_at_minimum(cause))
         is_disabled = bool(causes) and isinstance(causes[0], evictions.ActionNotConfigured)
         deciding = [cause for cause in causes if not isinstance(cause, _ALTERNATIVE_REASONS)]
         for position, cause in enumerate(causes):
@@ -121,6 +127,10 @@ def _by_protection(victims: Iterable[BatchVictim]) -> list[tuple[Cause, list[Bat
             rank[kind] = min(own_rank, rank.get(kind, own_rank))
     kinds = sorted(by_kind, key=lambda kind: (rank[kind], -len(by_kind[kind][1])))
     return [by_kind[kind] for kind in kinds]
+
+
+def _is_at_minimum(cause: Cause) -> bool:
+    return isinstance(cause, evictions.GroupAtMinimum)
 
 
 class _Words:
@@ -149,7 +159,7 @@ class _Words:
         too_little = f"evicting {self.pods(evictable)} is allowed, but frees too little"
         if self._group.min_member <= 1:
             return too_little
-        return f"{too_little} for {self.minimum(self._group.key)}"
+        return f"{too_little} for this gang, which needs {self.minimum(self._group.key)}"
 
     def obstacle(self, cause: Cause) -> str:
         """Describe a cause that holds whoever the victims are."""
@@ -196,7 +206,9 @@ class _Words:
         """Describe a rule that protects the victims' gangs; "" for another cause."""
         keys = list(dict.fromkeys(victim.group for victim in victims))
         groups = [self._snapshot.all(PodGroup)[key] for key in keys]
-        gangs = join_few_names([gang_name(group, self._namespace) for group in groups])
+        gangs = join_few_names(
+            [gang_name(group, self._snapshot, self._namespace) for group in groups]
+        )
         match cause:
             case evictions.GroupAtMinimum():
                 minimum = self.minimum(keys[0])

@@ -193,7 +193,12 @@ def explain_with_leads(session: BatchSession, key: str, asked: str = "") -> Grou
 
 
 def find_fixes(
-    session: BatchSession, explanation: GroupExplanation, *, shows_all: bool, only: Edits = ()
+    session: BatchSession,
+    explanation: GroupExplanation,
+    *,
+    shows_all: bool,
+    only: Edits = (),
+    asks_for_evictions: bool = False,
 ) -> Fixes | None:
     """Return the fixes for a PodGroup; None if it needs none. With `only`, test just these."""
     # A group that waits for Volcano itself or for terminating pods gets advice without a search.
@@ -214,7 +219,8 @@ def find_fixes(
         explanation.victim_search.victims,
         only,
     )
-    fixes = advise(SolverSearch(solver.solve, scope_for(solver.pending_pod(), session.cluster)))
+    scope = scope_for(solver.pending_pod(), session.cluster)
+    fixes = advise(SolverSearch(solver.solve, scope, asks_for_evictions))
     namespace = explanation.name.partition("/")[0]
     check = checks.warnings(namespace, "what its pods and its job wait for")
     return replace(fixes, shows_all=shows_all).with_check_if_empty(check)

@@ -79,7 +79,6 @@ class Evictions(Record, dict=True):
     @cached_property
     def broken_gangs(self) -> tuple[BrokenGang, ...]:
         """The gangs that need several pods, and are left with too few."""
-        groups = self.session.cluster.snapshot.all(PodGroup)
         broken = []
         for key, lost in Counter(map(group_key, self.victims)).items():
             group = self.session.batch.groups[key]
@@ -88,13 +87,14 @@ class Evictions(Record, dict=True):
             if key in self._reactions.job_actions:
                 remaining = 0
             if was_whole and remaining < group.min_member:
-                name = gang_name(groups[key], self._namespace)
+                name = self._name(key)
                 broken.append(BrokenGang(key, group.min_member, remaining, name))
         return tuple(broken)
 
-    @property
-    def _namespace(self) -> str:
-        return self.group.partition("/")[0]
+    def _name(self, key: str) -> str:
+        """Return the name of the gang with this PodGroup, relative to the evicting one."""
+        snapshot = self.session.cluster.snapshot
+        return gang_name(snapshot.all(PodGroup)[key], snapshot, self.group.partition("/")[0])
 
     def evicted_pods(self) -> Iterator[EvictedPod]:
         for pod in self.victims:
@@ -160,7 +160,7 @@ class Evictions(Record, dict=True):
                 yield Row(Label.HARM, text, is_from_simulation=True)
         for key in dict.fromkeys(map(group_key, self.victims)):
             if action := self._reactions.job_actions.get(key):
-                name = gang_name(groups[key], self._namespace)
+                name = self._name(key)
                 text = f"{name} stops all its pods, as its policy for PodEvicted is {action}"
                 yield Row(Label.HARM, text)
         one_per_gang = {
@@ -168,11 +168,11 @@ class Evictions(Record, dict=True):
         }
         for key, pod in one_per_gang.items():
             if further := self._evicts_in_turn(pod):
-                name = gang_name(groups[key], self._namespace)
+                name = self._name(key)
                 text = f"{name} evicts {noun_and_names('pod', further)} in turn"
                 yield Row(Label.THEN, text, is_from_simulation=True)
         jobs = [
-            gang_name(groups[key], self._namespace)
+            self._name(key)
             for key in one_per_gang
             if is_of_volcano_job(groups[key]) and key not in self._reactions.job_actions
         ]

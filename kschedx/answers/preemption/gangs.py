@@ -88,7 +88,7 @@ def preempt_for_gang(
         return build(gang=gang, rows=tuple(notes))
 
     assumed = assumed_priority(question, pod or Pod(metadata=group.metadata), snapshot)
-    subject = gang_name(group)
+    subject = gang_name(group, snapshot)
     session = BatchSession.of_cluster(
         _with_priority(group, assumed, cluster) if assumed else cluster, setup, scheduler
     )
@@ -98,7 +98,7 @@ def preempt_for_gang(
     report = _with_result(build(), subject, explanation, session)
     report = replace(
         report,
-        pod=replace(report.pod, priority=explanation.priority),
+        pod=replace(report.pod, priority=assumed.priority if assumed else explanation.priority),
         priority_class=assumed.priority_class if assumed else group.spec.priority_class_name,
         is_class_assumed=assumed is not None,
         outlook=() if assumed else report.outlook,
@@ -108,7 +108,9 @@ def preempt_for_gang(
         return report
     question.on_settled(report, Settled.OUTLOOK)
     if assumed is None:
-        fixes = find_fixes(session, explanation, shows_all=question.all_fixes)
+        fixes = find_fixes(
+            session, explanation, shows_all=question.all_fixes, asks_for_evictions=True
+        )
     else:
         as_it_is = BatchSession.of_cluster(cluster, setup, scheduler)
         fixes = _fixes_beside_assumption(as_it_is, group, assumed, report, question)
@@ -226,7 +228,8 @@ def _with_evictions(
         actions=tuple(dict.fromkeys(actions)),
         placed_count=gang.placed_count + len(nodes),
         broken_gangs=evictions.broken_gangs,
-        is_in_doubt=gang.is_in_doubt or may_protect or explanation.is_refused,
+        is_in_doubt=gang.is_in_doubt or may_protect,
+        is_refused=explanation.is_refused,
     )
     if gang.result is GangResult.EVICTS_IN_VAIN:
         gang = replace(gang, reason=_why_in_vain(then, evictions))
@@ -261,7 +264,9 @@ def _fixes_beside_assumption(
     key = key_of(group)
     session, explanation = _explain_with_pods(session, key)
     if not report.solved:
-        return find_fixes(session, explanation, shows_all=question.all_fixes)
+        return find_fixes(
+            session, explanation, shows_all=question.all_fixes, asks_for_evictions=True
+        )
     if not (explanation.state.is_problem and assumed.priority_class):
         return None
     edit = RaiseGroupPriority(key, assumed.priority, assumed.priority_class)

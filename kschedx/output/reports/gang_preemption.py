@@ -64,7 +64,9 @@ class GangPreemption(Record):
     """The number of those that get a node, once the victims are gone."""
     broken_gangs: tuple[BrokenGang, ...] = ()
     is_in_doubt: Hidden[bool] = False
-    """Whether a feature that is not replayed, or the real Volcano, may contradict the result."""
+    """Whether the result may differ by a feature that is not replayed, or by unread settings."""
+    is_refused: Hidden[bool] = False
+    """Whether the real Volcano has had minutes to evict as replayed, and finds no room."""
     paragraphs: Hidden[tuple[TopicParagraph, ...]] = ()
     """The details: which pods may be evicted, and what protects the others."""
 
@@ -72,13 +74,15 @@ class GangPreemption(Record):
     def is_solved(self) -> bool:
         """Whether the gang runs, now or after the evictions."""
         blocked = GangResult.EVICTS_IN_VAIN, GangResult.EVICTS_NOTHING, GangResult.NOT_CHECKED
-        return self.result not in blocked
+        return self.result not in blocked and not self.is_refused
 
     def verdict(self, victim_count: int, assumption: str) -> str:
         """Return the opening answer. `assumption` is words such as "with class x", or ""."""
         assumed = f", {assumption}" if assumption else ""
         subject = self.subject
         evicts = f"Volcano would {join_names(self.actions)} {format_count(victim_count, 'pod')}"
+        if self.is_refused:
+            return f"Probably not: in the replay, {evicts} for {subject}, but the real one has not."
         match self.result:
             case GangResult.NOT_WAITING:
                 return f"Not needed: no pod of {subject} waits for a node."

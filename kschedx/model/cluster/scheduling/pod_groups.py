@@ -28,6 +28,7 @@ from kschedx.model.api.volcano import (
     Queue,
     VolcanoJob,
 )
+from kschedx.model.api.workloads.replicaset import ReplicaSet
 from kschedx.model.cluster.mutations.new_pod import admit_pod
 from kschedx.model.cluster.scheduling.accounting import pod_requests
 from kschedx.model.cluster.views.cluster_view import ClusterView
@@ -151,12 +152,15 @@ def job_of(group: PodGroup, snapshot: Snapshot) -> VolcanoJob | None:
     return snapshot.get(VolcanoJob, f"{group.namespace}/{owner.name}")
 
 
-def gang_name(group: PodGroup, namespace: str = "") -> str:
+def gang_name(group: PodGroup, snapshot: Snapshot, namespace: str = "") -> str:
     """Return the PodGroup as users know it, such as "Volcano Job ml/train". `namespace` is omitted.
 
     The name of a PodGroup that has an owner is generated, so the owner's is used.
     """
     owner = group.metadata.controller
+    if owner is not None and owner.kind == ReplicaSet.kind_name:
+        replica_set = snapshot.get(ReplicaSet, f"{group.namespace}/{owner.name}")
+        owner = (replica_set.metadata.controller if replica_set else None) or owner
     kind, name = (owner.kind, owner.name) if owner else (PodGroup.kind_name, group.name)
     kind = "Volcano Job" if kind == VOLCANO_JOB_KIND else kind.partition(".")[0]
     return f"{kind} {name}" if group.namespace == namespace else f"{kind} {group.namespace}/{name}"
