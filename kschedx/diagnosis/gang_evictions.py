@@ -10,11 +10,11 @@ from typing import Final
 
 from kschedx.base.record import Record, replace
 from kschedx.base.words import inflect, join_few_names, join_names, noun_and_names
-from kschedx.model.api.volcano import PodGroup, Queue
+from kschedx.model.api.volcano import VICTIM_SWITCHES, PodGroup, Queue
 from kschedx.model.cluster.scheduling.pod_groups import gang_name, minimum_field
 from kschedx.model.cluster.views.cluster_view import ClusterView
 from kschedx.model.cluster.wording.names import relative_name
-from kschedx.replay.engine.batch import BatchVictim, Group, VictimSearch
+from kschedx.replay.engine.batch import Batch, BatchVictim, DecidingTier, Group, VictimSearch
 from kschedx.replay.engine.causes import evictions, queues
 from kschedx.replay.engine.causes.cause import Cause
 from kschedx.rows.row import Label, Row
@@ -23,6 +23,8 @@ _MAX_FURTHER_ROWS: Final = 3
 """The number of further reasons that are shown without --details."""
 _ALTERNATIVE_REASONS: Final = (evictions.PluginRefuses, evictions.NoPluginAllows)
 """Causes that only say that a plugin offers no other way to a pod, if the pod has further ones."""
+_FURTHER_RULE: Final = 3
+"""The rank of a rule that protects a pod which an earlier rule protects already."""
 _PURPOSES: Final = {
     "preempt": "which evicts within a queue",
     "reclaim": "which evicts from other queues",
@@ -42,9 +44,39 @@ class NoEviction(Record):
     """Whether the reason why the gang waits makes this one clear as well."""
 
 
-def why_no_eviction(group: Group, search: VictimSearch, cluster: ClusterView) -> NoEviction | None:
+def why_no_eviction(
+    group: Group, batch: Batch, search: VictimSearch, cluster: ClusterView
+) -> NoEviction | None:
     """Return what keeps Volcano from evicting for a blocked gang; None if nothing is known."""
-    words = _Words(group, cluster)
+    found = _first_obstacle(group, search, _Words(group, search, cluster))
+    code = evictions.ActionNotConfigured.code
+    can_evict = batch.unmodelled_evicting_features or _PURPOSES.keys() & batch.actions
+    if can_evict or found is None or found.code == code or found.is_obvious:
+        return found
+    # Lifting the other rule would change nothing, so the actions come first.
+    reason = f"the actions in Volcano's configuration lack {join_names(list(_PURPOSES))}"
+    return NoEviction(code, reason, (Row(Label.PREEMPTION, found.reason), *found.rows))
+
+
+def deciding_tier_row(tier: DecidingTier) -> Row:
+    """Return the row on which plugins offer the victims. It is a detail unless it surprises."""
+    text = f"{_plugins(tier.plugins)} {inflect(len(tier.plugins), 'offers', 'offer')} the victims"
+    skipped = [name for name in tier.not_asked if name != "drf"]
+    if tier.overruled:
+        text += f", as the tier with {join_names(tier.overruled)} offers none"
+    elif skipped:
+        text += f", so the later tier with {join_names(skipped)} is not asked"
+    is_detail = not (tier.overruled or skipped)
+    return Row(Label.PREEMPTION, text, is_detail=is_detail, is_from_simulation=True)
+
+
+def _plugins(names: Sequence[str]) -> str:
+    """Return words such as "the gang and drf plugins"."""
+    return f"the {join_names(names)} {inflect(len(names), 'plugin', 'plugins')}"
+
+
+def _first_obstacle(group: Group, search: VictimSearch, words: _Words) -> NoEviction | None:
+    """Return the first rule that forbids evictions, in the order in which Volcano checks them."""
     if group.phase == "Pending":
         return _not_enqueued(group, words)
     for cause in group.waiting_causes:
@@ -95,7 +127,7 @@ def _not_enqueued(group: Group, words: _Words) -> NoEviction:
         case _:
             return NoEviction(code, reason, is_obvious=True)
     row = Row(Label.PREEMPTION, f"not enqueued, because {why}", is_from_simulation=True)
-    return NoEviction(code, reason, (row,), is_obvious=True)
+    return NoEviction(code, reason, (row,))
 
 
 def _by_protection(victims: Sequence[BatchVictim]) -> list[tuple[Cause, list[BatchVictim]]]:
@@ -103,41 +135,35 @@ def _by_protection(victims: Sequence[BatchVictim]) -> list[tuple[Cause, list[Bat
 
     That is one that alone keeps a pod from being evicted, and then the one with the most pods.
     """
-    by_kind: dict[object, tuple[Cause, list[BatchVictim]]] = {}
-    rank: dict[object, int] = {}
-    with_spare_pods = {
-        victim.group for victim in victims if not any(map(_is_at_minimum, victim.protected_by))
-    }
+    found: dict[object, list[tuple[int, Cause, BatchVictim]]] = {}
     for victim in victims:
         causes = victim.protected_by
-        if victim.group in with_spare_pods and len(causes) > 1:
-            # The minimum protects only the gang's last pods, and another rule all of them.
-            causes = tuple(cause for cause in causes if not _is_at_minimum(cause))
-        is_disabled = bool(causes) and isinstance(causes[0], evictions.ActionNotConfigured)
         deciding = [cause for cause in causes if not isinstance(cause, _ALTERNATIVE_REASONS)]
         for position, cause in enumerate(causes):
-            kind = cause if isinstance(cause, evictions.PluginRefuses) else cause.code
-            by_kind.setdefault(kind, (cause, []))[1].append(victim)
             if position:
-                own_rank = 3
+                rank = _FURTHER_RULE
             elif len(deciding) <= 1:
-                own_rank = 0
+                rank = 0
             else:
-                own_rank = 2 if is_disabled else 1
-            rank[kind] = min(own_rank, rank.get(kind, own_rank))
-    kinds = sorted(by_kind, key=lambda kind: (rank[kind], -len(by_kind[kind][1])))
-    return [by_kind[kind] for kind in kinds]
-
-
-def _is_at_minimum(cause: Cause) -> bool:
-    return isinstance(cause, evictions.GroupAtMinimum)
+                rank = 2 if isinstance(cause, evictions.ActionNotConfigured) else 1
+            kind = cause if isinstance(cause, evictions.PluginRefuses) else cause.code
+            found.setdefault(kind, []).append((rank, cause, victim))
+    ranked = []
+    for entries in found.values():
+        best_rank, cause, _ = min(entries, key=lambda entry: entry[0])
+        # A rule that comes first for some pods is named only for those.
+        pods = [victim for rank, _, victim in entries if rank < _FURTHER_RULE or rank == best_rank]
+        ranked.append((best_rank, cause, pods))
+    ranked.sort(key=lambda entry: (entry[0], -len(entry[2])))
+    return [(cause, pods) for _, cause, pods in ranked]
 
 
 class _Words:
     """The clauses about one waiting gang. Names omit its namespace."""
 
-    def __init__(self, group: Group, cluster: ClusterView) -> None:
+    def __init__(self, group: Group, search: VictimSearch, cluster: ClusterView) -> None:
         self._group = group
+        self._search = search
         self._cluster = cluster
         self._snapshot = cluster.snapshot
         self._namespace = group.key.partition("/")[0]
@@ -156,7 +182,11 @@ class _Words:
         return "its capability" if stored and stored.spec.capability else "the cluster"
 
     def not_enough(self, evictable: Sequence[str]) -> str:
+        """Say that the pods which may be evicted do not make room for the gang."""
         too_little = f"evicting {self.pods(evictable)} is allowed, but frees too little"
+        if (tier := self._search.deciding_tier) is not None and tier.overruled:
+            offers = f"{_plugins(tier.plugins)} in a later tier {inflect(len(tier.plugins), 'offers', 'offer')}"
+            too_little = f"{offers} {self.pods(evictable)}, but that frees too little"
         if self._group.min_member <= 1:
             return too_little
         return f"{too_little} for this gang, which needs {self.minimum(self._group.key)}"
@@ -209,12 +239,14 @@ class _Words:
         gangs = join_few_names(
             [gang_name(group, self._snapshot, self._namespace) for group in groups]
         )
+        switches = join_names(sorted({VICTIM_SWITCHES[victim.by] for victim in victims}))
         match cause:
             case evictions.GroupAtMinimum():
                 minimum = self.minimum(keys[0])
                 if len(keys) > 1:
                     minimum = f"their {join_names(sorted(set(map(minimum_field, groups))), 'or')}"
-                return f"the gang plugin protects {gangs}, which would fall below {minimum}"
+                protects = f"the gang plugin ({switches}) protects {gangs}"
+                return f"{protects}, which would fall below {minimum}"
             case evictions.PriorityNotLower(priority=priority, waiting=waiting):
                 theirs = f"the {priority}" if len(keys) == 1 else "that"
                 own = self._snapshot.all(PodGroup)[self._group.key].spec.priority_class_name
@@ -222,8 +254,8 @@ class _Words:
                 return f"its priority of {waiting} ({field}) is not above {theirs} of {gangs}"
             case evictions.PluginRefuses(plugin="drf"):
                 return (
-                    f"the drf plugin does not offer {gangs}, which would be left with a smaller "
-                    "share of the cluster than this gang"
+                    f"the drf plugin ({switches}) protects {gangs}, which would be left with a "
+                    "smaller share of the cluster than this gang"
                 )
         return ""
 
@@ -238,8 +270,8 @@ class _Words:
             case evictions.QueueAtGuarantee():
                 return f"{subject} would fall below {its} guarantee"
             case evictions.QueueWithinShare(field=field):
-                use = inflect(len(names), "has", "have")
-                return f"{subject} {use} no more than {its} share (by {field}) to give back"
+                give = inflect(len(names), "gives", "give")
+                return f"{subject} {give} back only what exceeds {its} share (by {field})"
             case evictions.NoRoomForQueue(queue=queue, field=field):
                 limit = "capability" if field == "capability" else f"share (by {field})"
                 return f"queue {queue} would exceed its {limit}, and so may not reclaim from others"

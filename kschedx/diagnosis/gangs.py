@@ -424,7 +424,7 @@ def explain_group(  # noqa: PLR0913
         is_held=bool(stalled) and state is GroupState.ADMITTED and group.phase_before == "Pending",
         leads=leads,
         victim_search=search,
-        no_eviction=why_no_eviction(group, search, cluster) if state.is_problem else None,
+        no_eviction=why_no_eviction(group, batch, search, cluster) if state.is_problem else None,
     )
 
 

@@ -96,7 +96,7 @@ EXPECTED: Final[dict[str, Expected]] = {
             "volcano.sh/preemptable is false",
             "queue prod has reclaimable: false",
         ),
-        fixes=("add-node", "stop-protecting-gangs"),
+        fixes=("add-node", "stop-protecting"),
     ),
     "gang-lost-a-member": Expected(
         ("cluster", "cpu"),

@@ -100,11 +100,16 @@ FORBIDDEN: Final[dict[str, tuple[list[Object], str, str]]] = {
         "group-not-admitted",
         "the gang is not enqueued",
     ),
+    "not enqueued, and no action": (
+        [settings("enqueue, allocate"), *old(), *with_spec(new(), minResources={"cpu": "2"})],
+        "action-not-configured",
+        "lack preempt and reclaim",
+    ),
     "at its minimum": ([*old(4), *new()], "group-at-minimum", "below its minMember of 4"),
     "at its minimum after one eviction": (
         [*old(3), *new("1", "1")],
         "group-at-minimum",
-        "the gang plugin protects PodGroup old",
+        "the gang plugin (enablePreemptable) protects PodGroup old",
     ),
     "equal priority": (
         [*with_spec(old(), priorityClassName="high"), *new()],
@@ -117,9 +122,9 @@ FORBIDDEN: Final[dict[str, tuple[list[Object], str, str]]] = {
         "the conformance plugin protects",
     ),
     "drf": (
-        [settings(first="{name: gang}, {name: drf}"), *old(), *new("3")],
+        [settings(first="{name: priority}, {name: drf}"), *old(), *new("3")],
         "plugin-refuses",
-        "the drf plugin does not offer PodGroup old",
+        "the drf plugin (enablePreemptable) protects PodGroup old",
     ),
     "opted out": (
         [*annotated(old(), **{"volcano.sh/preemptable": "false"}), *new()],
@@ -150,7 +155,7 @@ FORBIDDEN: Final[dict[str, tuple[list[Object], str, str]]] = {
             *new(),
         ],
         "queue-within-share",
-        "queue other has no more than its share (by deserved)",
+        "queue other gives back only what exceeds its share (by deserved)",
     ),
     "never preempts": (
         [*old(), *new(preemptionPolicy="Never")],
@@ -196,16 +201,21 @@ def test_preempt_and_why_name_the_rule_that_forbids_evictions(case: str, tmp_pat
     [
         ("no preempt", ["enable-action"]),
         ("no reclaim", ["enable-action"]),
-        ("at its minimum", ["stop-protecting-gangs"]),
+        ("at its minimum", ["stop-protecting"]),
+        ("drf", ["stop-protecting"]),
         ("not reclaimable", ["make-reclaimable"]),
     ],
 )
 def test_a_fix_lifts_the_rule_and_starts_the_gang(
     case: str, codes: list[str], tmp_path: Path
 ) -> None:
-    fixes = report_on(tmp_path, FORBIDDEN[case][0], "--all-fixes")["fixes"]["items"]
+    fixes = report_on(tmp_path, FORBIDDEN[case][0])["fixes"]["items"]
 
-    assert codes in [[step["code"] for step in fix["steps"]] for fix in fixes if fix["complete"]]
+    assert codes in [
+        [step["code"] for step in fix["steps"]]
+        for fix in fixes
+        if fix["complete"] and not fix["isDetail"]
+    ]
 
 
 def test_no_fix_enables_an_action_that_would_evict_nothing(tmp_path: Path) -> None:
@@ -269,13 +279,33 @@ def test_the_policy_of_a_volcano_job_decides_what_becomes_of_its_pods(
     assert [gang["remaining"] for gang in report["gang"]["brokenGangs"]] == [remaining]
 
 
+def test_a_later_tier_is_named_if_it_offers_pods_of_equal_priority(tmp_path: Path) -> None:
+    objects = [settings(second="{name: drf}"), *old(), *gang("new", "1")]
+
+    rows = report_on(tmp_path, objects)["rows"]
+
+    assert [row["text"] for row in rows if not row["isDetail"]] == [
+        "the drf plugin offers the victims, "
+        "as the tier with priority, gang and conformance offers none"
+    ]
+
+
+def test_a_queue_beyond_its_share_is_not_blamed_beside_the_gang_plugin(tmp_path: Path) -> None:
+    queues = queue("q", deserved={"cpu": "1"}), queue("other", deserved={"cpu": "3"})
+
+    report = report_on(tmp_path, [CAPACITY_FIRST, *queues, *old(4, queue="other"), *new()])
+
+    assert report["gang"]["reasonCode"] == "group-at-minimum"
+    assert [row for row in report["rows"] if row["label"] == "Preemption"] == []
+
+
 def test_no_fix_allows_evictions_that_are_in_vain(tmp_path: Path) -> None:
     unfair = settings(first="{name: gang}, {name: conformance}", second="{name: predicates}")
     objects = [unfair, *owned(gang("early", "4", on="n1")), *new("4")]
 
     fixes = report_on(tmp_path, objects, "--all-fixes")["fixes"]["items"]
 
-    assert "stop-protecting-gangs" not in [step["code"] for fix in fixes for step in fix["steps"]]
+    assert "stop-protecting" not in [step["code"] for fix in fixes for step in fix["steps"]]
 
 
 def test_evictions_are_in_vain_if_the_victims_take_the_room_back(tmp_path: Path) -> None:

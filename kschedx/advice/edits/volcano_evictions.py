@@ -66,24 +66,30 @@ class EnableAction(SettingsEdit):
         return scheduler.with_action(self.action)
 
 
-class StopProtectingGangs(SettingsEdit):
-    """An edit that keeps the gang plugin from having a say in the victims of one action."""
+class StopProtecting(SettingsEdit):
+    """An edit that keeps a plugin, such as gang, from having a say in the victims of one action."""
 
-    code: ClassVar[str] = "stop-protecting-gangs"
-    drawback: ClassVar[str] = "from then on, any gang may lose pods that it needs"
+    code: ClassVar[str] = "stop-protecting"
+    plugin: str
     switch: str
     """The plugin's setting for that action, such as "enablePreemptable"."""
 
     @property
     def message(self) -> str:
-        return f"set {self.switch} to false for Volcano's gang plugin"
+        return f"set {self.switch} to false for Volcano's {self.plugin} plugin"
+
+    @property
+    def drawback(self) -> str:
+        if self.plugin == "gang":
+            return "from then on, any gang may lose pods that it needs"
+        return f"from then on, {self.plugin} protects no gang"
 
     @property
     def diff_lines(self) -> tuple[str, ...]:
-        return "  - name: gang", f"+   {self.switch}: false"
+        return f"  - name: {self.plugin}", f"+   {self.switch}: false"
 
     def apply_to_scheduler(self, scheduler: Scheduler) -> Scheduler:
-        return scheduler.with_switch_off("gang", self.switch)
+        return scheduler.with_switch_off(self.plugin, self.switch)
 
 
 class MakeReclaimable(QueueEdit):

@@ -78,12 +78,12 @@ class Evictions(Record, dict=True):
 
     @cached_property
     def broken_gangs(self) -> tuple[BrokenGang, ...]:
-        """The gangs that need several pods, and are left with too few."""
+        """The gangs of several pods that are left with fewer than they need."""
         broken = []
         for key, lost in Counter(map(group_key, self.victims)).items():
             group = self.session.batch.groups[key]
             remaining = sum(member.status in _COUNTED_STATUSES for member in group.members)
-            was_whole = remaining + lost >= group.min_member > 1
+            was_whole = remaining + lost >= max(group.min_member, 2)
             if key in self._reactions.job_actions:
                 remaining = 0
             if was_whole and remaining < group.min_member:

@@ -23,6 +23,7 @@ from kschedx.answers.preemption.question import PreemptQuestion, assumed_priorit
 from kschedx.answers.question.setup import Setup
 from kschedx.base.record import replace
 from kschedx.base.words import join_names
+from kschedx.diagnosis.gang_evictions import deciding_tier_row
 from kschedx.diagnosis.gangs import GroupExplanation, GroupState, explain_group
 from kschedx.model.api.node import Node
 from kschedx.model.api.pod import Pod
@@ -233,6 +234,8 @@ def _with_evictions(
     )
     if gang.result is GangResult.EVICTS_IN_VAIN:
         gang = replace(gang, reason=_why_in_vain(then, evictions))
+    tier = explanation.victim_search.deciding_tier
+    tier_rows = [deciding_tier_row(tier)] if tier else []
     lead_rows = (row for lead in explanation.leads for row in lead.rows)
     return replace(
         report,
@@ -240,7 +243,7 @@ def _with_evictions(
         evicted=tuple(evictions.evicted_pods()),
         nominated=tuple(sorted({member.node for member in explanation.waiting if member.node})),
         victim_table=evictions.table(explanation.victim_search.chosen_by_chance),
-        rows=(*evictions.rows(), *explanation.stalled_rows, *lead_rows),
+        rows=(*tier_rows, *evictions.rows(), *explanation.stalled_rows, *lead_rows),
     )
 
 

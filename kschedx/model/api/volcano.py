@@ -31,6 +31,8 @@ ACTIONS: Final = (
     "gangreclaim",
 )
 """Names of the actions, the steps of a scheduling cycle, that Volcano's configuration can list."""
+VICTIM_SWITCHES: Final = {"preempt": "enablePreemptable", "reclaim": "enableReclaimable"}
+"""The setting that gives a plugin a say in the victims of each action that evicts."""
 PLUGINS: Final = (
     "priority",
     "gang",

@@ -147,6 +147,16 @@ class BatchVictim(Record):
     """Causes that protect the pod from eviction, in the order of the checks; empty if none does."""
 
 
+class DecidingTier(Record):
+    """The tier of plugins that offers the victims on a node."""
+
+    plugins: tuple[str, ...]
+    overruled: tuple[str, ...]
+    """The plugins of the earlier tiers, which agree on no victim."""
+    not_asked: tuple[str, ...]
+    """The plugins of the later tiers."""
+
+
 class VictimSearch(Record):
     """Whom a batch scheduler may evict for one PodGroup, if no other group competes with it."""
 
@@ -158,6 +168,8 @@ class VictimSearch(Record):
     """Whether the pods that may be evicted make room for the whole group."""
     chosen_by_chance: tuple[str, ...] = ()
     """The pods among which chance picks the victims, as "namespace/name"; empty if none."""
+    deciding_tier: DecidingTier | None = None
+    """The plugins that offer the first victims; None if no pod may be evicted."""
 
 
 class Batch(Record):

@@ -30,7 +30,7 @@ from kschedx.advice.edits.volcano_evictions import (
     EnableAction,
     MakeReclaimable,
     SettingsEdit,
-    StopProtectingGangs,
+    StopProtecting,
 )
 from kschedx.advice.edits.whole_resizes import with_whole_resizes
 from kschedx.advice.fix import Fix
@@ -50,7 +50,7 @@ from kschedx.model.api.pod import Pod
 from kschedx.model.api.quantity import scheduler_amount
 from kschedx.model.api.release import Release
 from kschedx.model.api.scheduling import PriorityClass
-from kschedx.model.api.volcano import PodGroup, Queue
+from kschedx.model.api.volcano import VICTIM_SWITCHES, PodGroup, Queue
 from kschedx.model.cluster.scheduling.pod_groups import job_of, with_created_pods
 from kschedx.model.cluster.views.cluster_view import ClusterView
 from kschedx.model.cluster.wording.references import ObjectName
@@ -60,6 +60,7 @@ from kschedx.replay.engine.causes.cause import Cause
 from kschedx.replay.engine.causes.evictions import (
     ActionNotConfigured,
     GroupAtMinimum,
+    PluginRefuses,
     QueueNotReclaimable,
 )
 from kschedx.replay.engine.causes.neighbours import PodAntiAffinityConflict, RepelledByPod
@@ -87,8 +88,6 @@ _MAX_OTHER_GROUPS: Final = 3
 """Maximum number of other pod groups that the search tries to suspend, one at a time."""
 _MAX_EVICTION_FIXES: Final = 4
 """Maximum number of sets of edits that the search tries in order to allow evictions."""
-_SWITCH_BY_ACTION: Final = {"preempt": "enablePreemptable", "reclaim": "enableReclaimable"}
-"""The setting that gives a plugin a say in the victims of each action."""
 
 
 class _Session(Record):
@@ -202,7 +201,9 @@ class GroupSolver(Solver[ProposedEdits]):
                 elif isinstance(cause, QueueNotReclaimable):
                     edits.append(MakeReclaimable(cause.queue))
                 elif isinstance(cause, GroupAtMinimum):
-                    edits.append(StopProtectingGangs(_SWITCH_BY_ACTION[victim.by]))
+                    edits.append(StopProtecting("gang", VICTIM_SWITCHES[victim.by]))
+                elif isinstance(cause, PluginRefuses):
+                    edits.append(StopProtecting(cause.plugin, VICTIM_SWITCHES[victim.by]))
             if edits:
                 yield tuple(edits)
 

@@ -7,7 +7,9 @@ pod stays only if every tier that is asked has a plugin against it. A "task" is 
 """
 
 from collections.abc import Iterator, Sequence
+from typing import NamedTuple
 
+from kschedx.replay.engine.batch import DecidingTier
 from kschedx.replay.engine.causes.cause import Cause
 from kschedx.replay.engine.causes.evictions import (
     GroupAtMinimum,
@@ -26,8 +28,31 @@ from kschedx.replay.schedulers.volcano.actions import preempt, reclaim
 from kschedx.replay.schedulers.volcano.jobs import Task
 from kschedx.replay.schedulers.volcano.nodes import NodeInfo
 from kschedx.replay.schedulers.volcano.plugin import VolcanoPlugin
-from kschedx.replay.schedulers.volcano.plugins.queues import Capacity
+from kschedx.replay.schedulers.volcano.plugins.queues import Capacity, QueuePlugin
 from kschedx.replay.schedulers.volcano.session import Session
+
+
+class _Offer(NamedTuple):
+    """The pods of one node that a plugin allows to be evicted."""
+
+    plugin: VolcanoPlugin
+    victims: list[Task]
+    uids: set[str]
+
+    def has_neighbour_of(self, task: Task) -> bool:
+        """Return whether it has a pod of the task's job, or of its queue if that is judged."""
+        jobs = [victim.job for victim in self.victims if victim.job is not None]
+        if isinstance(self.plugin, QueuePlugin) and task.job is not None:
+            return any(job.queue == task.job.queue for job in jobs)
+        return task.job in jobs
+
+
+def _have_common_victim(offers: Sequence[_Offer]) -> bool:
+    return bool(offers) and bool(set.intersection(*(offer.uids for offer in offers)))
+
+
+def _names(tiers: Sequence[Sequence[VolcanoPlugin]]) -> tuple[str, ...]:
+    return tuple(plugin.name for tier in tiers for plugin in tier)
 
 
 class EvictionRules:
@@ -116,6 +141,21 @@ class EvictionRules:
             return [other for other in others if preempt.may_evict(task, other, within_job=False)]
         return [other for other in others if reclaim.may_evict(self._session, task, other)]
 
+    def deciding_tier(self, task: Task, node: NodeInfo) -> DecidingTier | None:
+        """Return the tier that offers the task's victims on the node; None if none offers any."""
+        candidates = self._candidates(task, node)
+        tiers = self._session.plugins_by_tier(self._callback)
+        for index, tier in enumerate(tiers):
+            if _have_common_victim([self._offer_of(plugin, task, candidates) for plugin in tier]):
+                return DecidingTier(
+                    _names([tier]), _names(tiers[:index]), _names(tiers[index + 1 :])
+                )
+        return None
+
+    def _offer_of(self, plugin: VolcanoPlugin, task: Task, candidates: Sequence[Task]) -> _Offer:
+        victims: list[Task] = getattr(plugin, self._callback)(task, candidates)
+        return _Offer(plugin, victims, {victim.uid for victim in victims})
+
     def _plugin_refusals(self, task: Task, candidates: Sequence[Task]) -> dict[str, list[Cause]]:
         """Return, by UID, why the plugins do not offer these candidates as the task's victims."""
         session = self._session
@@ -123,14 +163,14 @@ class EvictionRules:
         protected = [victim for victim in candidates if victim.uid not in offered]
         refusals: dict[str, list[Cause]] = {victim.uid: [] for victim in protected}
         for tier in session.plugins_by_tier(self._callback) if protected else ():
-            agreed = {victim.uid for victim in candidates} if tier else set()
-            for plugin in tier:
-                allowed = {other.uid for other in getattr(plugin, self._callback)(task, candidates)}
-                agreed &= allowed
-                for victim in protected:
-                    if victim.uid not in allowed:
-                        refusals[victim.uid].append(_cause_of(plugin, task, victim))
-            if agreed:  # This tier offers other pods, so no later one is asked.
+            offers = [self._offer_of(plugin, task, candidates) for plugin in tier]
+            for victim in protected:
+                refusing = [offer for offer in offers if victim.uid not in offer.uids]
+                # A plugin that only limits the number of victims is to blame if no other refuses.
+                outright = [offer for offer in refusing if not offer.has_neighbour_of(victim)]
+                plugins = (offer.plugin for offer in outright or refusing)
+                refusals[victim.uid] += (_cause_of(plugin, task, victim) for plugin in plugins)
+            if _have_common_victim(offers):  # No later tier is asked.
                 break
         return {uid: causes or [NoPluginAllows()] for uid, causes in refusals.items()}
 

@@ -7,7 +7,7 @@ earlier pods have changed it: they have used up a share, or a gang's last spare 
 terms, a PodGroup is a "job" and a pod is a "task".
 """
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from itertools import islice
 from typing import Final
 
@@ -66,7 +66,9 @@ def search_victims(session: Session, job: JobInfo) -> VictimSearch:
     # Both actions list the pods that have no PodGroup.
     victims = {victim.pod: victim for search in searches for victim in search.victims}
     obstacle = next((search.obstacle for search in searches if search.obstacle), None)
-    return VictimSearch(obstacle, tuple(victims[key] for key in session.tasks if key in victims))
+    tier = next((search.deciding_tier for search in searches if search.deciding_tier), None)
+    in_order = tuple(victims[key] for key in session.tasks if key in victims)
+    return VictimSearch(obstacle, in_order, deciding_tier=tier)
 
 
 class _ActionRun:
@@ -87,16 +89,21 @@ class _ActionRun:
         remaining = Heap(session.task_before, tasks)
         by_chance: dict[str, None] = {}
         failure = None
+        tier = None
         while remaining and session.job_starving(self._job):
             task = remaining.pop()
-            choices = self._victims_left_to_chance(task) if is_enabled else []
+            choices = dict(islice(self._choices(task), _MAX_TIED_NODES)) if is_enabled else {}
+            first_node = next((node for node, sets in choices.items() if any(sets)), None)
+            if tier is None and first_node is not None:
+                tier = self._rules.deciding_tier(task, first_node)
             if self._make_room(task):
-                by_chance |= dict.fromkeys(victim.key for victim in choices)
+                by_chance |= dict.fromkeys(victim.key for victim in _left_to_chance(choices))
             elif failure is None:
                 self._restore_undone_victims()
                 failure = self._explain_failure(task)
-        is_enough = session.job_pipelined(self._job)
         victims = [self._as_victim(victim, ()) for victim in self._statement.victims]
+        # Without the gang plugin, any job counts as pipelined, even if no task has got room.
+        is_enough = session.job_pipelined(self._job) and (failure is None or bool(victims))
         self._statement.discard()
         self._restore_undone_victims()
 
@@ -107,7 +114,7 @@ class _ActionRun:
             obstacle = failure.obstacle
         if not is_enabled:
             return VictimSearch(obstacle, tuple(map(self._protected_by_configuration, victims)))
-        return VictimSearch(obstacle, tuple(victims), is_enough, tuple(by_chance))
+        return VictimSearch(obstacle, tuple(victims), is_enough, tuple(by_chance), tier)
 
     def _make_room(self, task: Task) -> bool:
         arguments = self._session, self._node_search, self._statement, task
@@ -194,20 +201,8 @@ class _ActionRun:
 
     # What chance decides
 
-    def _victims_left_to_chance(self, task: Task) -> list[Task]:
-        """Return the pods among which chance picks the task's victims; empty if it has no part.
-
-        Volcano goes through nodes and pods in the order of Go's maps. That decides among equally
-        good nodes, and which pods of a node a plugin counts as spare.
-        """
-        choices = list(islice(self._choices(task), _MAX_TIED_NODES))
-        different = {frozenset(choice) for on_node in choices for choice in on_node}
-        if len(different) <= 1:
-            return []
-        return [victim for on_node in choices for choice in on_node for victim in choice]
-
-    def _choices(self, task: Task) -> Iterator[list[list[Task]]]:
-        """Yield the sets of victims that are possible on each node that the action may take."""
+    def _choices(self, task: Task) -> Iterator[tuple[NodeInfo, list[list[Task]]]]:
+        """Yield each node that the action may take, with the possible sets of victims on it."""
         session = self._session
         nodes = self._usable_nodes(task)
         scores = dict.fromkeys((node.name for node in nodes), 0.0)
@@ -222,7 +217,19 @@ class _ActionRun:
                 return
             if on_node := self._rules.possible_victim_sets(task, node):
                 best_score = scores[node.name]
-                yield on_node
+                yield node, on_node
+
+
+def _left_to_chance(choices: Mapping[NodeInfo, list[list[Task]]]) -> list[Task]:
+    """Return the pods among which chance picks the victims; empty if all choices are the same.
+
+    Volcano goes through nodes and pods in the order of Go's maps. That decides among equally good
+    nodes, and which pods of a node a plugin counts as spare.
+    """
+    victim_sets = [victims for on_node in choices.values() for victims in on_node]
+    if len(set(map(frozenset, victim_sets))) <= 1:
+        return []
+    return [victim for victims in victim_sets for victim in victims]
 
 
 def _belongs_to_node(task: Task) -> bool:
