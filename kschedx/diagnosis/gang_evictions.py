@@ -183,13 +183,14 @@ class _Words:
 
     def not_enough(self, evictable: Sequence[str]) -> str:
         """Say that the pods which may be evicted do not make room for the gang."""
-        too_little = f"evicting {self.pods(evictable)} is allowed, but frees too little"
+        text = f"evicting {self.pods(evictable)} is allowed, but is not enough"
         if (tier := self._search.deciding_tier) is not None and tier.overruled:
-            offers = f"{_plugins(tier.plugins)} in a later tier {inflect(len(tier.plugins), 'offers', 'offer')}"
-            too_little = f"{offers} {self.pods(evictable)}, but that frees too little"
+            offer = inflect(len(tier.plugins), "offers", "offer")
+            offers = f"{_plugins(tier.plugins)} in a later tier {offer}"
+            text = f"{offers} {self.pods(evictable)}, but that is not enough"
         if self._group.min_member <= 1:
-            return too_little
-        return f"{too_little} for this gang, which needs {self.minimum(self._group.key)}"
+            return text
+        return f"{text} for this gang, which needs {self.minimum(self._group.key)}"
 
     def obstacle(self, cause: Cause) -> str:
         """Describe a cause that holds whoever the victims are."""
@@ -239,13 +240,15 @@ class _Words:
         gangs = join_few_names(
             [gang_name(group, self._snapshot, self._namespace) for group in groups]
         )
+        evictable = {victim.group for victim in self._search.victims if not victim.protected_by}
+        protected = f"further pods of {gangs}" if evictable & set(keys) else gangs
         switches = join_names(sorted({VICTIM_SWITCHES[victim.by] for victim in victims}))
         match cause:
             case evictions.GroupAtMinimum():
                 minimum = self.minimum(keys[0])
                 if len(keys) > 1:
                     minimum = f"their {join_names(sorted(set(map(minimum_field, groups))), 'or')}"
-                protects = f"the gang plugin ({switches}) protects {gangs}"
+                protects = f"the gang plugin ({switches}) protects {protected}"
                 return f"{protects}, which would fall below {minimum}"
             case evictions.PriorityNotLower(priority=priority, waiting=waiting):
                 theirs = f"the {priority}" if len(keys) == 1 else "that"
@@ -254,8 +257,8 @@ class _Words:
                 return f"its priority of {waiting} ({field}) is not above {theirs} of {gangs}"
             case evictions.PluginRefuses(plugin="drf"):
                 return (
-                    f"the drf plugin ({switches}) protects {gangs}, which would be left with a "
-                    "smaller share of the cluster than this gang"
+                    f"the drf plugin ({switches}) protects {protected}, which would be left with "
+                    "a smaller share of the cluster than this gang"
                 )
         return ""
 

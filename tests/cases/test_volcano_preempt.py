@@ -109,7 +109,7 @@ FORBIDDEN: Final[dict[str, tuple[list[Object], str, str]]] = {
     "at its minimum after one eviction": (
         [*old(3), *new("1", "1")],
         "group-at-minimum",
-        "the gang plugin (enablePreemptable) protects PodGroup old",
+        "the gang plugin (enablePreemptable) protects further pods of PodGroup old",
     ),
     "equal priority": (
         [*with_spec(old(), priorityClassName="high"), *new()],
