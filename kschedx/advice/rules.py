@@ -242,6 +242,8 @@ def _is_last_resort(candidate: Fix, problem: Problem, others: Sequence[Fix]) -> 
     # Undoing the change that is to blame may cost pods, and a priority has rules of its own.
     if takes_back_culprit(candidate, problem) or (is_priority and problem.pod):
         return False
+    if problem.asks_for_evictions and candidate.remedy_kind is RemedyKind.PRIORITY:
+        return False
     if restores_intent(candidate, problem) or candidate.edits == (problem.asked_priority,):
         return False
     if _is_mildest_raised_limit(candidate, problem, others):

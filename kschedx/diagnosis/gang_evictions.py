@@ -19,6 +19,8 @@ from kschedx.replay.engine.causes import evictions, queues
 from kschedx.replay.engine.causes.cause import Cause
 from kschedx.rows.row import Label, Row
 
+OTHERS_COME_FIRST: Final = "others-come-first"
+"""The code for a gang that could evict enough if no other gang waited."""
 _MAX_FURTHER_ROWS: Final = 3
 """The number of further reasons that are shown without --details."""
 _ALTERNATIVE_REASONS: Final = (evictions.PluginRefuses, evictions.NoPluginAllows)
@@ -94,7 +96,7 @@ def _first_obstacle(group: Group, search: VictimSearch, words: _Words) -> NoEvic
             return None
         if search.is_enough:
             reason = f"other gangs come first, although it may evict {words.pods(evictable)}"
-            return NoEviction("others-come-first", reason)
+            return NoEviction(OTHERS_COME_FIRST, reason)
         return NoEviction("too-few-victims", words.not_enough(evictable))
 
     (cause, victims), *others = protections
@@ -203,6 +205,7 @@ class _Words:
             case (
                 evictions.NeverPreempts()
                 | evictions.NoNodeEvenIfEmpty()
+                | evictions.ReclaimSkipsFreeNode()
                 | evictions.RuleOutlivesVictims()
                 | evictions.WaitsForNominatedNode()
             ):

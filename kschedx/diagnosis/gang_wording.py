@@ -71,10 +71,11 @@ def actions_reason(actions: Sequence[str], *, has_requests: bool) -> GangReason 
         return GangReason(f"{lacks} backfill, which places pods without requests", outlook=STAYS)
     if "allocate" not in actions:
         return GangReason(f"{lacks} allocate, which gives pods their nodes", outlook=STAYS)
-    if "preempt" in actions[: actions.index("allocate")]:
-        # preempt reserves even room that is free, and allocate takes only pods without any.
-        reason = "preempt comes before allocate in Volcano's actions, and only reserves its room"
-        return GangReason(reason, outlook=STAYS)
+    for action in actions[: actions.index("allocate")]:
+        # These reserve even room that is free, and allocate takes only pods without any.
+        if action in ("preempt", "reclaim"):
+            order = f"{action} comes before allocate in Volcano's actions"
+            return GangReason(f"{order}, and only reserves its room", outlook=STAYS)
     return None
 
 

@@ -533,7 +533,8 @@ def _classify_group(
     if group.not_admitted_causes:
         return GroupState.NOT_ADMITTED
     # A Pipelined pod has been given a node, and waits for other pods there to terminate.
-    if evicted or (waiting and all(member.status == "Pipelined" for member in waiting)):
+    has_pipelined_pod = any(member.status == "Pipelined" for member in waiting)
+    if evicted or (has_pipelined_pod and all(member.has_node for member in waiting)):
         return GroupState.MAKES_ROOM
     if not group.members and group.phase == "Inqueue":
         return GroupState.ADMITTED

@@ -124,7 +124,7 @@ FORBIDDEN: Final[dict[str, tuple[list[Object], str, str]]] = {
     "drf": (
         [settings(first="{name: priority}, {name: drf}"), *old(), *new("3")],
         "plugin-refuses",
-        "the drf plugin (enablePreemptable) protects PodGroup old",
+        "the drf plugin (enablePreemptable) protects further pods of PodGroup old",
     ),
     "opted out": (
         [*annotated(old(), **{"volcano.sh/preemptable": "false"}), *new()],
@@ -171,6 +171,16 @@ FORBIDDEN: Final[dict[str, tuple[list[Object], str, str]]] = {
         [*old(schedulerName="default-scheduler")[1:], *new()],
         "not-in-group",
         "no PodGroup, and Volcano evicts only pods that have one",
+    ),
+    "a free node too": (
+        [
+            settings("enqueue, allocate, reclaim", second="{name: predicates}"),
+            node("n2"),
+            *old(0, queue="other"),
+            *new("4", "4"),
+        ],
+        "reclaim-skips-free-node",
+        "needs the free room on n2",
     ),
     "too large": ([*old(), *new("5")], "no-node-even-if-empty", "no node would take pod"),
     "anti-affinity": (
@@ -297,6 +307,16 @@ def test_a_queue_beyond_its_share_is_not_blamed_beside_the_gang_plugin(tmp_path:
 
     assert report["gang"]["reasonCode"] == "group-at-minimum"
     assert [row for row in report["rows"] if row["label"] == "Preemption"] == []
+
+
+def test_a_gang_evicts_the_pods_that_start_ahead_of_it(tmp_path: Path) -> None:
+    oldest_first = "{name: priority, enableJobOrder: false}"
+    objects = [settings(first=oldest_first), *gang("early", "4", least=0), *new("4")]
+
+    report = report_on(tmp_path, objects)
+
+    assert report["message"].startswith("Yes")
+    assert [line["pod"] for line in report["victimTable"]["pods"]] == ["ml/early-worker-0"]
 
 
 def test_no_fix_allows_evictions_that_are_in_vain(tmp_path: Path) -> None:

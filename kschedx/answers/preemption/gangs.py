@@ -8,9 +8,9 @@ from collections.abc import Sequence
 from functools import partial
 from typing import Final
 
+from kschedx.advice.edits.edit import Edits
 from kschedx.advice.edits.priority import RaisePriority
 from kschedx.advice.edits.queues import RaiseGroupPriority
-from kschedx.advice.fixes import Fixes
 from kschedx.answers.pending.pod_groups import (
     BatchSession,
     doubt_rows,
@@ -21,9 +21,9 @@ from kschedx.answers.pending.pod_groups import (
 from kschedx.answers.preemption.gang_aftermath import Evictions
 from kschedx.answers.preemption.question import PreemptQuestion, assumed_priority
 from kschedx.answers.question.setup import Setup
-from kschedx.base.record import replace
+from kschedx.base.record import Record, asdict, replace
 from kschedx.base.words import join_names
-from kschedx.diagnosis.gang_evictions import deciding_tier_row
+from kschedx.diagnosis.gang_evictions import OTHERS_COME_FIRST, deciding_tier_row
 from kschedx.diagnosis.gangs import GroupExplanation, GroupState, explain_group
 from kschedx.model.api.node import Node
 from kschedx.model.api.pod import Pod
@@ -43,8 +43,11 @@ from kschedx.model.snapshot.snapshot import Snapshot, key_of
 from kschedx.output.reports.gang_preemption import GangPreemption, GangResult
 from kschedx.output.reports.preempt import PreemptReport
 from kschedx.output.reports.settled import Settled
+from kschedx.output.reports.victims import EvictedPod
 from kschedx.replay.engine.causes.queues import GroupMissing
+from kschedx.replay.simulate.batch_evictions import BatchEvictions
 from kschedx.rows.row import Label, Row, in_label_order
+from kschedx.rows.victim_table import VictimTable
 
 _RESULT_WITHOUT_EVICTIONS: Final = {
     GroupState.RUNS: GangResult.NOT_WAITING,
@@ -52,8 +55,23 @@ _RESULT_WITHOUT_EVICTIONS: Final = {
     GroupState.STARTS: GangResult.FITS,
     GroupState.MAKES_ROOM: GangResult.UNDER_WAY,
 }
+_MAX_FURTHER_SESSIONS: Final = 3
 _PLUGINS_THAT_PROTECT: Final = ("cdp", "pdb")
 """The plugins that are not replayed and never block a gang, but may protect its victims."""
+
+
+class _Findings(Record):
+    """The fields of a `PreemptReport` that follow from the sessions."""
+
+    gang: GangPreemption
+    rows: tuple[Row, ...]
+    outlook: tuple[str, ...] = ()
+    not_checked: bool = False
+    diagnosis: str = ""
+    winners: tuple[str, ...] = ()
+    nominated: tuple[str, ...] = ()
+    evicted: tuple[EvictedPod, ...] = ()
+    victim_table: VictimTable = VictimTable()
 
 
 def preempt_for_gang(
@@ -76,46 +94,55 @@ def preempt_for_gang(
     key = group_key(target) if isinstance(target, Pod) else key_of(target)
     pod = target if isinstance(target, Pod) else _first_waiting_pod(key, cluster)
     group = cluster.snapshot.get(PodGroup, key)
-    build = partial(
-        PreemptReport,
-        scheduler=scheduler.name,
-        pod=PodReference.of(pod) if pod else PodReference(*key.split("/")),
-        node_count=len(snapshot.all(Node)),
-    )
+    reference = PodReference.of(pod) if pod else PodReference(target.namespace, target.name)
+    build = partial(PreemptReport, scheduler=scheduler.name, node_count=len(snapshot.all(Node)))
     if group is None:
         reason = f"its PodGroup {key} does not exist"
         subject = f"pod {key_of(target)}"
         gang = GangPreemption(key, GangResult.EVICTS_NOTHING, subject, reason, GroupMissing.code)
-        return build(gang=gang, rows=tuple(notes))
+        return build(pod=reference, gang=gang, rows=tuple(notes))
 
     assumed = assumed_priority(question, pod or Pod(metadata=group.metadata), snapshot)
-    subject = gang_name(group, snapshot)
     session = BatchSession.of_cluster(
         _with_priority(group, assumed, cluster) if assumed else cluster, setup, scheduler
     )
     session, explanation = _explain_with_pods(session, key)
     if assumed:  # The real Volcano has not seen this priority, so it cannot be late.
         explanation = replace(explanation, stalled_rows=(), is_refused=False, is_held=False)
-    report = _with_result(build(), subject, explanation, session)
-    report = replace(
-        report,
-        pod=replace(report.pod, priority=assumed.priority if assumed else explanation.priority),
+    deciding, decided = _after_other_gangs(session, explanation)
+    if deciding is not session:
+        notes = *notes, Row(Label.NOTE, "other gangs come first, and this is what follows them")
+    findings = _findings(gang_name(group, snapshot), decided, deciding)
+    priority = assumed.priority if assumed else explanation.priority
+    build = partial(
+        build,
+        **asdict(findings),
+        pod=replace(reference, priority=priority),
         priority_class=assumed.priority_class if assumed else group.spec.priority_class_name,
         is_class_assumed=assumed is not None,
-        outlook=() if assumed else report.outlook,
-        rows=in_label_order((*report.rows, *doubt_rows(session.batch), *notes)),
+        not_modelled=session.batch.not_modelled,
     )
-    if not question.with_fixes:
-        return report
-    question.on_settled(report, Settled.OUTLOOK)
-    if assumed is None:
-        fixes = find_fixes(
-            session, explanation, shows_all=question.all_fixes, asks_for_evictions=True
-        )
-    else:
+    build = partial(
+        build,
+        outlook=() if assumed else findings.outlook,
+        rows=in_label_order((*findings.rows, *doubt_rows(session.batch), *notes)),
+    )
+    is_solved = findings.gang.is_solved
+    if not question.with_fixes or (is_solved and deciding is not session):
+        return build()
+    question.on_settled(build(), Settled.OUTLOOK)
+    only: Edits = ()
+    if assumed is not None:  # Fixes are for the gang as it is.
         as_it_is = BatchSession.of_cluster(cluster, setup, scheduler)
-        fixes = _fixes_beside_assumption(as_it_is, group, assumed, report, question)
-    return replace(report, fixes=fixes)
+        session, explanation = _explain_with_pods(as_it_is, key)
+        if is_solved and not (explanation.state.is_problem and assumed.priority_class):
+            return build()
+        if is_solved:
+            only = (RaiseGroupPriority(key, assumed.priority, assumed.priority_class),)
+    fixes = find_fixes(
+        session, explanation, shows_all=question.all_fixes, only=only, asks_for_evictions=True
+    )
+    return build(fixes=None if only and not (fixes and fixes.items) else fixes)
 
 
 def _first_waiting_pod(group: str, cluster: ClusterView) -> Pod | None:
@@ -163,10 +190,30 @@ def _explain_with_pods(session: BatchSession, key: str) -> tuple[BatchSession, G
     return session, explain_with_leads(session, key)
 
 
-def _with_result(
-    report: PreemptReport, subject: str, explanation: GroupExplanation, session: BatchSession
-) -> PreemptReport:
-    """Return the report with what the session does for the gang, and with its victims."""
+def _after_other_gangs(
+    session: BatchSession, explanation: GroupExplanation
+) -> tuple[BatchSession, GroupExplanation]:
+    """Go on to the session that decides about the gang, if this one only serves other gangs."""
+    for _ in range(_MAX_FURTHER_SESSIONS):
+        forbidden = explanation.no_eviction
+        has_own_obstacle = forbidden is not None and forbidden.code != OTHERS_COME_FIRST
+        batch = session.batch
+        serves_others = batch.binds or (batch.evictions and "allocate" in batch.actions)
+        if has_own_obstacle or not (explanation.state.is_problem and serves_others):
+            break
+        session = session.on(BatchEvictions(session.batch, session.cluster).cluster_afterwards())
+        key = explanation.name
+        search = session.scheduler.search_victims(key, session.cluster)
+        explanation = explain_group(
+            session.batch.groups[key], session.batch, session.cluster, search
+        )
+        # The real Volcano has not got that far, so it cannot be late.
+        explanation = replace(explanation, stalled_rows=(), is_refused=False)
+    return session, explanation
+
+
+def _findings(subject: str, explanation: GroupExplanation, session: BatchSession) -> _Findings:
+    """Return what the session does for the gang that is called `subject`."""
     batch = session.batch
     gang = GangPreemption(
         explanation.name,
@@ -177,9 +224,8 @@ def _with_result(
         is_in_doubt=bool(explanation.may_refuse or batch.default_config_reason),
         paragraphs=tuple(explanation.paragraphs()),
     )
-    report = replace(report, not_modelled=batch.not_modelled, gang=gang)
     if explanation.evicted:
-        return _with_evictions(report, gang, explanation, session)
+        return _findings_on_evictions(gang, explanation, session)
 
     rows = explanation.rows_before_preemption
     if explanation.state is GroupState.ADMITTED:
@@ -195,8 +241,7 @@ def _with_result(
     elif explanation.state.is_problem:
         gang = replace(gang, reason=explanation.reason)
     outlook = explanation.outlook
-    return replace(
-        report,
+    return _Findings(
         gang=gang,
         not_checked=gang.result is GangResult.NOT_CHECKED,
         winners=tuple(sorted(set(explanation.starts))),
@@ -206,13 +251,10 @@ def _with_result(
     )
 
 
-def _with_evictions(
-    report: PreemptReport,
-    gang: GangPreemption,
-    explanation: GroupExplanation,
-    session: BatchSession,
-) -> PreemptReport:
-    """Return the report on a gang for which the session evicts pods."""
+def _findings_on_evictions(
+    gang: GangPreemption, explanation: GroupExplanation, session: BatchSession
+) -> _Findings:
+    """Return what comes of the evictions that the session makes for the gang."""
     key = explanation.name
     pods = session.cluster.snapshot.all(Pod)
     evicted = set(explanation.evicted)
@@ -225,53 +267,35 @@ def _with_evictions(
     may_protect = any(name in _PLUGINS_THAT_PROTECT for name in session.batch.not_modelled)
     gang = replace(
         gang,
-        result=GangResult.STARTS if nodes or explanation.starts else GangResult.EVICTS_IN_VAIN,
+        result=GangResult.STARTS,
         actions=tuple(dict.fromkeys(actions)),
         placed_count=gang.placed_count + len(nodes),
         broken_gangs=evictions.broken_gangs,
         is_in_doubt=gang.is_in_doubt or may_protect,
         is_refused=explanation.is_refused,
     )
-    if gang.result is GangResult.EVICTS_IN_VAIN:
-        gang = replace(gang, reason=_why_in_vain(then, evictions))
+    rows = list(evictions.rows())
+    if not gang.placed_count:
+        reason = f"it still waits, as {then.reason}"
+        if any(pod.key in after.batch.binds for pod in evictions.victims):
+            reason = "the replacements of the victims get the room"
+        elif then.state is GroupState.MAKES_ROOM:
+            reason = ""
+        if reason:
+            gang = replace(gang, result=GangResult.EVICTS_IN_VAIN, reason=reason)
+        else:
+            placed_count = sum(bool(member.node) for member in then.waiting)
+            gang = replace(gang, placed_count=placed_count, is_in_doubt=True)
+            rows.append(
+                Row(Label.UNSURE, "it then needs further evictions, which are not followed")
+            )
     tier = explanation.victim_search.deciding_tier
     tier_rows = [deciding_tier_row(tier)] if tier else []
     lead_rows = (row for lead in explanation.leads for row in lead.rows)
-    return replace(
-        report,
+    return _Findings(
         gang=gang,
         evicted=tuple(evictions.evicted_pods()),
         nominated=tuple(sorted({member.node for member in explanation.waiting if member.node})),
         victim_table=evictions.table(explanation.victim_search.chosen_by_chance),
-        rows=(*tier_rows, *evictions.rows(), *explanation.stalled_rows, *lead_rows),
+        rows=(*tier_rows, *rows, *explanation.stalled_rows, *lead_rows),
     )
-
-
-def _why_in_vain(then: GroupExplanation, evictions: Evictions) -> str:
-    """Return why the gang does not start in the session after the evictions."""
-    if any(pod.key in evictions.next_session.batch.binds for pod in evictions.victims):
-        return "the replacements of the victims get the room"
-    if then.evicted:
-        return "it still does not start, and evicts more"
-    return f"it still waits, as {then.reason}"
-
-
-def _fixes_beside_assumption(
-    session: BatchSession,
-    group: PodGroup,
-    assumed: RaisePriority,
-    report: PreemptReport,
-    question: PreemptQuestion,
-) -> Fixes | None:
-    """Return the fixes for the gang as it is: the assumed class if that helps, or else others."""
-    key = key_of(group)
-    session, explanation = _explain_with_pods(session, key)
-    if not report.solved:
-        return find_fixes(
-            session, explanation, shows_all=question.all_fixes, asks_for_evictions=True
-        )
-    if not (explanation.state.is_problem and assumed.priority_class):
-        return None
-    edit = RaiseGroupPriority(key, assumed.priority, assumed.priority_class)
-    fixes = find_fixes(session, explanation, shows_all=False, only=(edit,))
-    return fixes if fixes and fixes.items else None

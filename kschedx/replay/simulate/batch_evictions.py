@@ -54,9 +54,10 @@ class BatchEvictions(Record, dict=True):
             key: replace(pods[key].with_spec(node_name=node), status=PodStatus(phase="Running"))
             for key, node in batch.binds.items()
         }
+        freed_nodes = {pod.spec.node_name for pod in self._victims}
         for group in batch.groups.values():
             for member in group.members:
-                if member.status == "Pipelined" and member.node:  # It waits for the victims' room.
+                if member.status == "Pipelined" and member.node in freed_nodes:
                     status = PodStatus(phase="Pending", nominated_node_name=member.node)
                     changed[member.pod] = replace(pods[member.pod], status=status)
         for key, pod in stopped.items():

@@ -19,6 +19,7 @@ from kschedx.replay.engine.causes.evictions import (
     QueueAtGuarantee,
     QueueNotReclaimable,
     QueueWithinShare,
+    ReclaimSkipsFreeNode,
     RuleOutlivesVictims,
     SystemPod,
     WaitsForNominatedNode,
@@ -157,6 +158,12 @@ GROUP_CASES: Final[list[tuple[Cause, str, str]]] = [
         "pod affinity or topology spread keeps pod a off n1, and Volcano does not check "
         "those again after an eviction",
         "rule outlives victims",
+    ),
+    (
+        ReclaimSkipsFreeNode("a", "n1"),
+        "reclaim uses only nodes that have pods of reclaimable queues, and pod a needs the "
+        "free room on n1",
+        "reclaim skips free node",
     ),
 ]
 

@@ -171,3 +171,15 @@ class RuleOutlivesVictims(Cause):
     )
     pod: str
     node: str
+
+
+class ReclaimSkipsFreeNode(Cause):
+    """The PodGroup needs evictions and a free node, but reclaim skips nodes without victims."""
+
+    code = "reclaim-skips-free-node"
+    fixed_sentence = (
+        "reclaim uses only nodes that have pods of reclaimable queues, and pod {pod} needs the "
+        "free room on {node}"
+    )
+    pod: str
+    node: str

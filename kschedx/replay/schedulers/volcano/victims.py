@@ -21,6 +21,7 @@ from kschedx.replay.engine.causes.evictions import (
     NoNodeEvenIfEmpty,
     NoPluginAsks,
     NotInGroup,
+    ReclaimSkipsFreeNode,
     RuleOutlivesVictims,
     WaitsForNominatedNode,
 )
@@ -60,6 +61,8 @@ def search_victims(session: Session, job: JobInfo) -> VictimSearch:
     searches = []
     for action in actions:
         search = _ActionRun(session, job, action).search(tasks)
+        if action == reclaim.ACTION_NAME and not (search.is_enough or search.obstacle):
+            search = _ReclaimWithFreeNodes(session, job, action).search(tasks)
         if search.is_enough:
             return search
         searches.append(search)
@@ -218,6 +221,39 @@ class _ActionRun:
             if on_node := self._rules.possible_victim_sets(task, node):
                 best_score = scores[node.name]
                 yield node, on_node
+
+
+class _ReclaimWithFreeNodes(_ActionRun):
+    """A run of reclaim that also uses free nodes, which the real action does not.
+
+    Otherwise, the first pod without room could be one that has nobody in its way.
+    """
+
+    _skipped: Cause | None = None
+
+    def search(self, tasks: Sequence[Task]) -> VictimSearch:
+        search = super().search(tasks)
+        if not (search.is_enough and search.victims):
+            return replace(search, is_enough=False)
+        # An earlier preempt keeps the free room that it reserves, so reclaim need not find it.
+        actions = self._session.configuration.actions
+        if preempt.ACTION_NAME in actions[: actions.index(self._action)]:
+            return search
+        return VictimSearch(self._skipped, search.victims)
+
+    def _make_room(self, task: Task) -> bool:
+        if super()._make_room(task):
+            return True
+        session = self._session
+        if session.why_not_allocatable(session.queues[self._job.queue], task) is not None:
+            return False
+        for node in self._usable_nodes(task):
+            if not (
+                node.lacking_resources(task.request) or session.predicate_rejections(task, node)
+            ):
+                self._skipped = self._skipped or ReclaimSkipsFreeNode(task.key, node.name)
+                return self._statement.pipeline(task, node, evicted=False)
+        return False
 
 
 def _left_to_chance(choices: Mapping[NodeInfo, list[list[Task]]]) -> list[Task]:
