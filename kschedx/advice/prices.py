@@ -90,11 +90,14 @@ def with_price(candidate: Fix, scope: FixScope) -> Fix:
     edit_drawbacks = (text for edit in edits for text in edit.drawbacks(pod))
     drawbacks = *price.drawbacks, *prices_of(edits, pod, cluster), *edit_drawbacks
     leaves_data = any(any(edit.lost_data(pod)) for edit in edits)
-    leaves_data = leaves_data or _deletes_used_claims(edits, scope)
+    risks_claims = not leaves_data and _deletes_used_claims(edits, scope)
     candidate = candidate.with_price(
         dips=price.dips or ((dip,) if dip else ()),
         drawbacks=tuple(dict.fromkeys(drawbacks)),
-        own_losses=Losses(int(leaves_data), int(may_stop_serving(edits, pod, cluster))),
+        own_losses=Losses(
+            int(leaves_data or risks_claims), int(may_stop_serving(edits, pod, cluster))
+        ),
+        risks_claims_of_job=risks_claims,
     )
     kind = candidate.remedy_kind_override or remedy_kind_in_cluster(edits, cluster)
     return replace(
@@ -105,7 +108,7 @@ def with_price(candidate: Fix, scope: FixScope) -> Fix:
 
 def _deletes_used_claims(edits: Sequence[Edit], scope: FixScope) -> bool:
     """Return whether the edits need a new Job of an operator, whose claims may hold data."""
-    if scope.is_new_pod or not any(isinstance(edit, PodEdit | RecreateJob) for edit in edits):
+    if scope.is_new_pod or not any(isinstance(edit, PodEdit) for edit in edits):
         return False
     job = RecreateJob.of(scope.pod, scope.cluster.snapshot)
     return job is not None and bool(job.used_claims(scope.pod, scope.cluster))

@@ -263,6 +263,8 @@ def _is_last_resort(candidate: Fix, problem: Problem, others: Sequence[Fix]) -> 
         not (other.rule or other.count_losses().short_workload_count) for other in same_remedies
     )
     excused_count = 0 if is_avoidable else candidate.trial.price.short_anyway
+    # Such a Job only prepares its claims. That moves the fix back, but not off the card.
+    excused_count += candidate.trial.price.risks_claims_of_job
     return (
         losses.short_workload_count > excused_count
         or (kind is RemedyKind.LOSE_DATA and not candidate.repairs_cause)

@@ -72,6 +72,8 @@ class Price(Record):
     """What the edits give up that no simulation shows, as the texts of Harm rows."""
     own_losses: Losses = Losses()
     """The harm to edited pods that get nodes, but leave their data or may stop serving."""
+    risks_claims_of_job: bool = False
+    """Whether `own_losses` counts the claims of an operator's Job, which only may hold data."""
     displaced_count: int = 0
     """How many other pods or pod groups the fix leaves waiting, which no effect shows."""
     short_anyway: int = 0

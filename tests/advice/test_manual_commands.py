@@ -355,11 +355,14 @@ def test_bound_claims_of_a_join_job_get_no_command(why, volume, cpu):
     items += [pod, claim, storage.item("StorageClass", "fast", **of)]
     items.append(storage.item("PersistentVolume", "pv-3", spec={"capacity": {"storage": "5Gi"}}))
 
-    fix = fix_with("", why(items, target="app/pg-3-join-abcde"))
+    screen = why(items, target="app/pg-3-join-abcde")
+
+    # A fix that may lose data comes after the others.
+    fix = fix_with("Job pg-3-join" if cpu == "1" else "cpu request", screen)
 
     if volume:
         assert not any("kubectl delete" in command for command in fix.commands)
-        assert "the data of claim pg-3 is lost" in fix.rows["Harm"]
+        assert "any data in claim pg-3 is lost" in fix.rows["Harm"]
         assert LOSES_DATA.text in fix.rows["Note"]
         if cpu == "1":  # the fix is the deletion itself, and no edit of the Cluster
             assert "volumesnapshots" in fix.rows["Check"]
