@@ -392,12 +392,18 @@ def _rule_of(cause: Cause) -> _Rule:
 def _rules_on_all(causes_by_node: Sequence[Sequence[Cause]]) -> set[_Rule]:
     """Return the rules that reject the pod on each of the nodes; none if no node has a choice.
 
-    A lack of resources is left out, because the shortage decides which of them is named.
+    If a lack of a resource may be among them, no cause about capacity counts, because the shortage
+    decides which of those is named.
     """
     if all(len(causes) == 1 for causes in causes_by_node):
         return set()
     fewest = min(causes_by_node, key=len)
-    rules = {_rule_of(each) for each in fewest if not isinstance(each, room.InsufficientResource)}
+    lacks_resource = any(isinstance(cause, room.InsufficientResource) for cause in fewest)
+    rules = {
+        _rule_of(cause)
+        for cause in fewest
+        if not (lacks_resource and stage_of(cause) in (FunnelStage.HARDWARE, FunnelStage.CAPACITY))
+    }
     for causes in causes_by_node:
         if not rules:
             break
