@@ -141,7 +141,8 @@ def losses(outcome):
 
 
 def gang_outcome(problem, edits):
-    return problem._outcome_in((edits and problem._session_with(edits)) or problem.batch)
+    session = problem._session_with(edits) if edits else None
+    return problem._outcome_in(session.batch if session else problem.batch)
 
 
 def kueue_outcome(search, edits):
