@@ -357,11 +357,13 @@ def explain_group(  # noqa: PLR0913
     asked: str = "",
     *,
     leads: tuple[Lead, ...] = (),
+    is_real: bool = True,
 ) -> GroupExplanation:
     """Build the explanation of one PodGroup from `batch`, the result of a scheduling session.
 
     `search` has the running pods whose eviction could help the group. `asked` is the job or pod
-    that the user asked about, if any.
+    that the user asked about, if any. `is_real` is False for a state of the cluster that the real
+    Volcano has not seen, so that it cannot be late.
     """
     bound_nodes, evicted = binds_and_evictions(group, batch)
     waiting = [
@@ -380,7 +382,7 @@ def explain_group(  # noqa: PLR0913
         seconds_left = _seconds_left_of_terminating(waiting, cluster)
 
     # Compare the replay with what the real Volcano has done.
-    should_have_acted = bound_nodes or evicted or state is GroupState.ADMITTED
+    should_have_acted = is_real and (bound_nodes or evicted or state is GroupState.ADMITTED)
     stalled = tuple(_stalled_rows(group, evicted, cluster)) if should_have_acted else ()
     # The replay evicts pods, but the real Volcano has had time to, and reports a reason instead.
     is_refused = bool(stalled and evicted) and any(

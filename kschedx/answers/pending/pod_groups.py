@@ -119,6 +119,8 @@ class BatchSession(Record):
     scheduler: Scheduler
     cluster: ClusterView
     batch: Batch
+    is_real: bool = True
+    """Whether `cluster` is the state that was read, and not an assumed or later one."""
 
     @classmethod
     def of(cls, snapshot: Snapshot, setup: Setup, on_progress: OnProgress) -> Self:
@@ -138,8 +140,8 @@ class BatchSession(Record):
         return cls(setup, scheduler, cluster, scheduler.run_batch_session(cluster, on_progress))
 
     def on(self, cluster: ClusterView) -> Self:
-        """Replay a session of the same scheduler on another state of the cluster."""
-        return self.of_cluster(cluster, self.setup, self.scheduler)
+        """Replay a session of the same scheduler on a later state of the cluster."""
+        return replace(self.of_cluster(cluster, self.setup, self.scheduler), is_real=False)
 
 
 def _group_of_pod(pod: Pod, snapshot: Snapshot) -> PodGroup | None:
@@ -189,7 +191,9 @@ def explain_with_leads(session: BatchSession, key: str, asked: str = "") -> Grou
     batch = session.batch
     search = session.scheduler.search_victims(key, cluster)
     leads = _find_leads(session, cluster.snapshot.all(PodGroup)[key])
-    return explain_group(batch.groups[key], batch, cluster, search, asked, leads=leads)
+    return explain_group(
+        batch.groups[key], batch, cluster, search, asked, leads=leads, is_real=session.is_real
+    )
 
 
 def find_fixes(

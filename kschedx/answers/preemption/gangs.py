@@ -106,9 +106,7 @@ def preempt_for_gang(
     session = BatchSession.of_cluster(
         _with_priority(group, assumed, cluster) if assumed else cluster, setup, scheduler
     )
-    session, explanation = _explain_with_pods(session, key)
-    if assumed:  # The real Volcano has not seen this priority, so it cannot be late.
-        explanation = replace(explanation, stalled_rows=(), is_refused=False, is_held=False)
+    session, explanation = _explain_with_pods(replace(session, is_real=assumed is None), key)
     deciding, decided = _after_other_gangs(session, explanation)
     if deciding is not session:
         notes = *notes, Row(Label.NOTE, "other gangs come first, and this is what follows them")
@@ -202,13 +200,7 @@ def _after_other_gangs(
         if has_own_obstacle or not (explanation.state.is_problem and serves_others):
             break
         session = session.on(BatchEvictions(session.batch, session.cluster).cluster_afterwards())
-        key = explanation.name
-        search = session.scheduler.search_victims(key, session.cluster)
-        explanation = explain_group(
-            session.batch.groups[key], session.batch, session.cluster, search
-        )
-        # The real Volcano has not got that far, so it cannot be late.
-        explanation = replace(explanation, stalled_rows=(), is_refused=False)
+        explanation = explain_with_leads(session, explanation.name)
     return session, explanation
 
 
@@ -260,7 +252,7 @@ def _findings_on_evictions(
     evicted = set(explanation.evicted)
     evictions = Evictions(session, key, [pods[victim] for victim in explanation.evicted])
     after = evictions.next_session
-    then = explain_group(after.batch.groups[key], after.batch, after.cluster)
+    then = explain_group(after.batch.groups[key], after.batch, after.cluster, is_real=False)
     waiting = {member.pod for member in explanation.waiting}
     nodes = [node for pod, node in after.batch.binds.items() if pod in waiting]
     actions = (victim.reason for victim in session.batch.evictions if victim.pod in evicted)

@@ -16,17 +16,17 @@ from kschedx.model.api.meta import OwnerReference
 from kschedx.model.api.pod import Pod, PodStatus
 from kschedx.model.api.volcano import TASK_ANNOTATION, LifecyclePolicy, PodGroup, VolcanoJob
 from kschedx.model.api.workloads.job import Job
+from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.mutations.new_pod import recreated_pod
 from kschedx.model.cluster.scheduling.pod_groups import VOLCANO_JOB_KIND, group_key
 from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.workloads.ownership import workload_kind
 from kschedx.replay.engine.batch import Batch
 from kschedx.replay.simulate.victim import Aftermath
 
 RESTART_JOB: Final = "RestartJob"
 ENDING_ACTIONS: Final = ("AbortJob", "TerminateJob", "CompleteJob")
 """The actions of a Volcano Job's policies that stop all its pods, and create none again."""
-_RECREATING_KINDS: Final = ("ReplicaSet", "StatefulSet", "DaemonSet")
-"""The controllers that always replace an evicted pod with one like it."""
 
 
 class BatchEvictions(Record, dict=True):
@@ -77,10 +77,11 @@ class BatchEvictions(Record, dict=True):
         controller = pod.metadata.controller
         if controller is None:
             return Aftermath.GONE
-        if controller.kind == Job.kind_name:
+        kind = workload_kind(controller)
+        if kind.runs_to_completion:
             return self._end_in_job(pod, controller)
         if controller.kind != VOLCANO_JOB_KIND:
-            return None if controller.kind in _RECREATING_KINDS else Aftermath.NOT_CHECKED
+            return Aftermath.NOT_CHECKED if kind is Workload else None  # an unknown kind
         if action := self.job_actions.get(group_key(pod)):
             return Aftermath.FAILS_JOB if action in ENDING_ACTIONS else None
         policy = self._policy_for(pod)

@@ -28,11 +28,11 @@ from kschedx.model.api.volcano import (
     Queue,
     VolcanoJob,
 )
-from kschedx.model.api.workloads.replicaset import ReplicaSet
 from kschedx.model.cluster.mutations.new_pod import admit_pod
 from kschedx.model.cluster.scheduling.accounting import pod_requests
 from kschedx.model.cluster.views.cluster_view import ClusterView
 from kschedx.model.cluster.views.pod_view import PodView
+from kschedx.model.cluster.workloads.ownership import workload_kind
 from kschedx.model.snapshot.admission.admit import Admission
 from kschedx.model.snapshot.snapshot import Snapshot
 
@@ -158,9 +158,9 @@ def gang_name(group: PodGroup, snapshot: Snapshot, namespace: str = "") -> str:
     The name of a PodGroup that has an owner is generated, so the owner's is used.
     """
     owner = group.metadata.controller
-    if owner is not None and owner.kind == ReplicaSet.kind_name:
-        replica_set = snapshot.get(ReplicaSet, f"{group.namespace}/{owner.name}")
-        owner = (replica_set.metadata.controller if replica_set else None) or owner
+    if owner is not None and (owner_kind := workload_kind(owner)).holds_one_revision:
+        revision = snapshot.get(owner_kind, f"{group.namespace}/{owner.name}")
+        owner = (revision.metadata.controller if revision else None) or owner
     kind, name = (owner.kind, owner.name) if owner else (PodGroup.kind_name, group.name)
     kind = "Volcano Job" if kind == VOLCANO_JOB_KIND else kind.partition(".")[0]
     return f"{kind} {name}" if group.namespace == namespace else f"{kind} {group.namespace}/{name}"

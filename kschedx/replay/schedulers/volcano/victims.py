@@ -12,6 +12,7 @@ from itertools import islice
 from typing import Final
 
 from kschedx.base.record import replace
+from kschedx.model.cluster.workloads.ownership import is_one_per_node
 from kschedx.replay.engine.batch import BatchVictim, VictimSearch
 from kschedx.replay.engine.causes.cause import Cause
 from kschedx.replay.engine.causes.evictions import (
@@ -187,7 +188,7 @@ class _ActionRun:
         # A pod without a PodGroup is to blame only if the others would not free enough.
         if not node.fits_without(task.request, (other for other in others if other.job)):
             for other in in_way:
-                if other.job is None and not _belongs_to_node(other):
+                if other.job is None and not is_one_per_node(other.view.pod):
                     yield BatchVictim(other.key, node.name, "", "", "", (NotInGroup(),))
 
     def _as_victim(self, victim: Task, causes: tuple[Cause, ...]) -> BatchVictim:
@@ -268,12 +269,6 @@ def _left_to_chance(choices: Mapping[NodeInfo, list[list[Task]]]) -> list[Task]:
     return [victim for victims in victim_sets for victim in victims]
 
 
-def _belongs_to_node(task: Task) -> bool:
-    """Return whether the task is the pod of a DaemonSet or a static pod."""
-    controller = task.view.pod.metadata.controller
-    return controller is not None and controller.kind in ("DaemonSet", "Node")
-
-
 def _fits_if_emptied(task: Task, node: NodeInfo) -> bool:
     """Return whether the task fits beside the node's own pods and the others of its job."""
     movable = (
@@ -281,6 +276,6 @@ def _fits_if_emptied(task: Task, node: NodeInfo) -> bool:
         for other in node.tasks.values()
         if other.status in EVICTABLE_STATUSES
         and other.job is not task.job
-        and not _belongs_to_node(other)
+        and not is_one_per_node(other.view.pod)
     )
     return node.fits_without(task.request, movable)
