@@ -86,6 +86,7 @@ _FIRST_STEPS: Final = (
     RemedyKind.UNCORDON,
     RemedyKind.ADD_TOLERATION,
     RemedyKind.OPEN_NODE,
+    RemedyKind.BORROW_NODES,
 )
 """The kinds of fixes that remove a mistake or an obstacle, whatever else the workload needs."""
 
