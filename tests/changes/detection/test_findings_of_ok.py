@@ -84,7 +84,7 @@ def test_a_deletion_says_whether_an_ingress_still_refers_to_a_service(tried):
 
     out = tried([*DB, SERVICE, INGRESS], script)
 
-    assert "Ingress app/front would send to Service app/db" in out
+    assert "Ingress app/front would stop reaching Service app/db" in out
     assert "refers to" not in out
     assert "no remaining Ingress" in tried([*DB, SERVICE, INGRESS], f"{script} ingress/front")
     assert "no remaining Ingress" in tried([*DB, SERVICE], script)
