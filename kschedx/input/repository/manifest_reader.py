@@ -165,17 +165,21 @@ class ManifestReader:
         ]
         left_out: set[Name | str] = {each.folder for each in failures_now if each.tool == FILE}
         invalid_places = {failure.source for failure in failures_now}
+        invalid = set[Name]()
         for part in cluster.parts:
             output = part.rendered_root.new.outputs.get(part.build_name, BuildOutput())
             for item in output.items:
-                is_invalid = item.source and self.with_shown_path(item.source) in invalid_places
-                if is_invalid or not item.is_checkable:
+                if item.source and self.with_shown_path(item.source) in invalid_places:
+                    invalid.add(item.name)
+                elif not item.is_checkable:
                     left_out.add(item.name)
             left_out.update(part.objects_lost_in_new_gaps())
         left_out.update(cluster.released_objects())
-        manifests = self._read_builds(builds, (), around, without=left_out)
+        manifests = self._read_builds(builds, (), around, without=left_out | invalid)
+        # Only a reading with the objects that are invalid now shows whether they were before.
+        whole = self._read_builds(builds, (), (), without=left_out) if invalid else manifests
         written = replace(manifests.all_objects, warnings=self._warnings_on_base(manifests, builds))
-        failures = (*manifests.unrendered, *self._failures_of_base(cluster))
+        failures = (*whole.unrendered, *self._failures_of_base(cluster))
         deployers = _with_deletion_rules(manifests.deployers, cluster)
         # A removed declaration is dropped, as its objects already show what its deletion does.
         removed = set(_removed_declarations(cluster))

@@ -65,6 +65,16 @@ def test_a_similar_config_map_is_offered_only_if_the_pod_does_not_use_it(used, i
     assert bool(finding["fixes"]) is is_offered
 
 
+@pytest.mark.parametrize(("was_valid", "rule"), [(True, "not-rendered"), (False, "not-checked")])
+def test_an_invalid_object_in_the_output_is_an_error_until_the_base_has_it(was_valid, rule):
+    invalid = resource("apps/v1", "Deployment", "old", "prod", spec={"template": {"spec": {}}})
+    listed = {"app/kustomization.yaml": "resources: [old.yaml, web.yaml]\n"}
+    old = deployment("old") if was_valid else invalid
+    commit(listed | {"app/old.yaml": old, "app/web.yaml": deployment()})
+    write({"app/old.yaml": invalid, "app/web.yaml": deployment(memory="65Mi")})
+    assert rules(*CHANGE) == [rule]
+
+
 def test_two_objects_in_one_document_are_an_error():
     first, second = (flux_kustomization(name, "plain") for name in "ab")
     write(FINE | {"prod/all.yaml": first + second.removeprefix("---\n")})
