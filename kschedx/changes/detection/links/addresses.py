@@ -303,7 +303,7 @@ def _unless_unknown(
         unknown = "whether that was so before"
     else:
         return broken
-    return _doubt(used, f"{broken.cause}; the snapshot does not show {unknown}")
+    return _doubt(used, f"{broken.cause}; the input does not show {unknown}")
 
 
 def _doubt(used: UsedAddress, cause: str) -> Doubt:

@@ -74,7 +74,7 @@ def _doubts_about_unknown_addresses(change: LinkedChange) -> Iterator[Doubt]:
             origin = RiskOrigin(
                 name,
                 f"the change of {name} may break an address in {join_few_names(unknown)}",
-                "the snapshot is from an older kschedx, which saved no addresses",
+                "the file is from an older kschedx, which saved no addresses",
                 about="addresses",
             )
             yield Doubt.of(origin, DoubtCode.NOT_READ, is_about_outcome=False)
