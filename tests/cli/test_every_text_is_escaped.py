@@ -67,8 +67,9 @@ def assert_harmless(printed: str, errors: str, output: str) -> None:
         list(documents(printed, "report"))
     elif output == "junit":
         ElementTree.fromstring(printed or "<a/>")
-    elif output == "markdown":  # code spans show text as it is
-        assert not re.search("<(script|b)>", re.sub("(`+)[^\n]*?\\1", "", printed))
+    elif output == "markdown":  # code blocks and code spans show text as it is
+        prose = re.sub(r"(?ms)^ *(`{3,})\w*$.*?^ *\1`*$", "", printed)
+        assert not re.search("<(script|b)>", re.sub("(`+)[^\n]*?\\1", "", prose))
     elif output == "html":
         assert printed.count("<script>") in (0, 1)  # its own; none after an error
     elif output == "text":
