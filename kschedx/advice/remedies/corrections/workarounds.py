@@ -33,7 +33,6 @@ from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.selectors import SelectorError, parse_label_selector
 from kschedx.model.api.storage import SHARED_MODES, PersistentVolumeClaim
-from kschedx.model.api.workloads.named_pods import NamedPods
 from kschedx.model.api.workloads.rollable import Rollable, as_rollable
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.admission.webhooks import selects
@@ -49,7 +48,7 @@ from kschedx.model.cluster.workloads.ownership import replicas_of
 from kschedx.model.ecosystem.tool_options import ARGO_CD_SERVER_SIDE
 from kschedx.model.snapshot.admission.defaults import apply_defaults
 from kschedx.model.snapshot.custom_resources import value_at
-from kschedx.model.snapshot.kinds import BY_TYPE
+from kschedx.model.snapshot.kinds import BY_NAME
 from kschedx.model.snapshot.snapshot import Snapshot, key_of
 from kschedx.replay.simulate.control_plane import ControlPlane
 from kschedx.replay.simulate.end_state import read_outcome
@@ -235,9 +234,9 @@ def _as_fix(workaround: _Workaround, applied: SimulatedApply) -> Fix:
 def _possible_workarounds(target: Target, plan: ApplyPlan) -> Iterator[_Workaround]:
     """Yield the possible workarounds for a workload of a built-in kind, the gentlest first."""
     before = target.before
-    if before is None or isinstance(before, NamedPods):  # an operator's pods have no Kind
-        return
-    if BY_TYPE[type(before)].is_custom or target.why_not_simulated:
+    # Not by type, because the workload that stands for an operator's pods has no Kind of its own.
+    kind = BY_NAME.get(before.kind_name) if before else None
+    if before is None or kind is None or kind.is_custom or target.why_not_simulated:
         return
     if not any(invalid.needs_recreation for invalid in target.refused_fields):
         yield from _strategy_patches(target, plan)
