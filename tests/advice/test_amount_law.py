@@ -6,6 +6,7 @@ really happens, so that no kind obeys the law for lack of a step.
 
 import json
 import re
+from annotationlib import Format, get_annotations
 from unittest import mock
 
 import pytest
@@ -127,9 +128,11 @@ def test_kueue_keeps_an_amount_that_is_enough_if_the_work_runs_out(tmp_path):
 
 def has_number(kind):
     types = (
-        each for base in kind.__mro__ for each in vars(base).get("__annotations__", {}).values()
+        each
+        for base in kind.__mro__
+        for each in get_annotations(base, format=Format.STRING).values()
     )
-    fields = (each for each in map(str, types) if "ClassVar" not in each)
+    fields = (each for each in types if "ClassVar" not in each)
     return any(re.search(r"\bint\b|Quantity", each) for each in fields)
 
 
