@@ -5,10 +5,8 @@ replayed, in which the victims are gone and their replacements wait. It shows wh
 really gets the room, and which victims come back. A gang is the pods of a PodGroup.
 """
 
-from collections import Counter
 from collections.abc import Iterator, Sequence
 from functools import cached_property
-from typing import Final
 
 from kschedx.answers.pending.pod_groups import BatchSession
 from kschedx.base.record import Record
@@ -26,13 +24,10 @@ from kschedx.model.cluster.workloads.pod_workload import top_workload
 from kschedx.output.reports.gang_preemption import BrokenGang
 from kschedx.output.reports.victims import EvictedPod
 from kschedx.replay.engine.batch import GroupMember
-from kschedx.replay.simulate.batch_evictions import RESTART_JOB, BatchEvictions
+from kschedx.replay.simulate.batch_evictions import COUNTED_STATUSES, RESTART_JOB, BatchEvictions
 from kschedx.replay.simulate.victim import Aftermath
 from kschedx.rows.row import Label, Row
 from kschedx.rows.victim_table import AFTERMATH_WORDS, VictimLine, VictimTable, table_of_lines
-
-_COUNTED_STATUSES: Final = ("Running", "Bound", "Binding", "Succeeded")
-"""Volcano's statuses of the pods that count towards the minimum of their gang."""
 
 
 class Evictions(Record, dict=True):
@@ -79,17 +74,11 @@ class Evictions(Record, dict=True):
     @cached_property
     def broken_gangs(self) -> tuple[BrokenGang, ...]:
         """The gangs of several pods that are left with fewer than they need."""
-        broken = []
-        for key, lost in Counter(map(group_key, self.victims)).items():
-            group = self.session.batch.groups[key]
-            remaining = sum(member.status in _COUNTED_STATUSES for member in group.members)
-            was_whole = remaining + lost >= max(group.min_member, 2)
-            if key in self._reactions.job_actions:
-                remaining = 0
-            if was_whole and remaining < group.min_member:
-                name = self._name(key)
-                broken.append(BrokenGang(key, group.min_member, remaining, name))
-        return tuple(broken)
+        groups = self.session.batch.groups
+        return tuple(
+            BrokenGang(key, groups[key].min_member, remaining, self._name(key))
+            for key, remaining in self._reactions.broken_gangs(self.victims).items()
+        )
 
     def _name(self, key: str) -> str:
         """Return the name of the gang with this PodGroup, relative to the evicting one."""
@@ -124,7 +113,7 @@ class Evictions(Record, dict=True):
             if new_node not in ("", pod.spec.node_name):
                 words = f"moves to {new_node}"
             action = self._reactions.job_actions.get(group.key)
-            remaining = sum(member.status in _COUNTED_STATUSES for member in group.members)
+            remaining = sum(member.status in COUNTED_STATUSES for member in group.members)
             if action:
                 words = f"{words}; its job restarts" if action == RESTART_JOB else "its job ends"
             elif group.key in broken:

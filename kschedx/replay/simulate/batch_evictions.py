@@ -8,6 +8,7 @@ Differences: a restart of a Volcano Job never exceeds its maxRetry.
 """
 
 from collections import Counter
+from collections.abc import Iterable
 from functools import cached_property
 from typing import Final
 
@@ -27,6 +28,8 @@ from kschedx.replay.simulate.victim import Aftermath
 RESTART_JOB: Final = "RestartJob"
 ENDING_ACTIONS: Final = ("AbortJob", "TerminateJob", "CompleteJob")
 """The actions of a Volcano Job's policies that stop all its pods, and create none again."""
+COUNTED_STATUSES: Final = ("Running", "Bound", "Binding", "Succeeded")
+"""Volcano's statuses of the pods that count towards the minimum of their gang."""
 
 
 class BatchEvictions(Record, dict=True):
@@ -71,6 +74,19 @@ class BatchEvictions(Record, dict=True):
         ]
         gone = [*stopped, *(view.key for view in self.cluster.terminating)]
         return self.cluster.without_objects(Pod, gone).with_objects([*groups, *changed.values()])
+
+    def broken_gangs(self, victims: Iterable[Pod]) -> dict[str, int]:
+        """Return how many pods remain in each gang of several pods that is left with too few."""
+        broken = {}
+        for key, lost in Counter(map(group_key, victims)).items():
+            group = self.batch.groups[key]
+            remaining = sum(member.status in COUNTED_STATUSES for member in group.members)
+            was_whole = remaining + lost >= max(group.min_member, 2)
+            if key in self.job_actions:
+                remaining = 0
+            if was_whole and remaining < group.min_member:
+                broken[key] = remaining
+        return broken
 
     def end_of(self, pod: Pod) -> Aftermath | None:
         """Return what becomes of a stopped pod; None if its controller creates it again."""

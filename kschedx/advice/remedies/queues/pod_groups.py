@@ -43,6 +43,7 @@ from kschedx.advice.trials.review import Review
 from kschedx.advice.trials.search import ProposedEdits, SearchLimits, Solver, search
 from kschedx.base.record import Record, replace
 from kschedx.base.similar import closest_names
+from kschedx.base.words import format_count
 from kschedx.base.work import stop_if_out_of_work
 from kschedx.diagnosis.gangs import binds_and_evictions
 from kschedx.diagnosis.rejections.closest_nodes import PodAndRejectingNode
@@ -51,7 +52,13 @@ from kschedx.model.api.quantity import scheduler_amount
 from kschedx.model.api.release import Release
 from kschedx.model.api.scheduling import PriorityClass
 from kschedx.model.api.volcano import VICTIM_SWITCHES, PodGroup, Queue
-from kschedx.model.cluster.scheduling.pod_groups import job_of, with_created_pods
+from kschedx.model.cluster.scheduling.pod_groups import (
+    gang_name,
+    group_key,
+    job_of,
+    minimum_field,
+    with_created_pods,
+)
 from kschedx.model.cluster.views.cluster_view import ClusterView
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.cluster.wording.round_amounts import round_up
@@ -153,7 +160,7 @@ class GroupSolver(Solver[ProposedEdits]):
         batch = session.batch
 
         losers = groups_that_lose(self.group.key, self.batch, batch)
-        drawbacks = tuple(group_prices(edits[0], losers))
+        drawbacks = (*group_prices(edits[0], losers), *self._gang_prices(session, losers.evicted))
         fix = Fix(
             edits,
             reason_to_avoid=forbidden_reason(edits, self.pending_pod(), self.cluster),
@@ -165,6 +172,21 @@ class GroupSolver(Solver[ProposedEdits]):
             fix = replace(fix, remedy_kind_override=RemedyKind.BORROW_NODES)
         harm_rows = (Row(Label.HARM, drawback) for drawback in drawbacks)
         return fix.with_outcome(outcome_with(edits)).with_rows(*harm_rows)
+
+    def _gang_prices(self, session: _Session, evicted: Sequence[str]) -> Iterator[str]:
+        """Yield what the eviction of these pods does to the rest of their gangs."""
+        snapshot = session.cluster.snapshot
+        victims = [snapshot.all(Pod)[key] for key in evicted]
+        evictions = BatchEvictions(session.batch, session.cluster)
+        broken = evictions.broken_gangs(victims)
+        for key in dict.fromkeys(map(group_key, victims)):
+            group = snapshot.all(PodGroup)[key]
+            name = gang_name(group, snapshot, self.group.key.partition("/")[0])
+            if action := evictions.job_actions.get(key):
+                yield f"{name} stops all its pods, as its policy for PodEvicted is {action}"
+            elif key in broken:
+                minimum = f"its {minimum_field(group)} of {group.spec.min_member}"
+                yield f"breaks {name}: it keeps {format_count(broken[key], 'pod')}, below {minimum}"
 
     # The edits to try.
 
