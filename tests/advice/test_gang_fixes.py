@@ -2,9 +2,16 @@
 
 import pytest
 
-from tests.cases.test_volcano_preempt import BREAKS_GANGS, cluster, old, owned
+from tests.cases.test_volcano_preempt import (
+    BREAKS_GANGS,
+    cluster,
+    old,
+    owned,
+    priority_class,
+    with_spec,
+)
 from tests.questions import ask_about
-from tests.replay.schedulers.volcano.objects import gang
+from tests.replay.schedulers.volcano.objects import gang, node
 from tests.screens import flat
 
 JOB = {"apiVersion": "batch.volcano.sh/v1alpha1", "kind": "Job"}
@@ -40,3 +47,40 @@ def test_harm_says_what_an_eviction_does_to_the_gang(victims, harms, tmp_path):
     text = fixes(tmp_path, BREAKS_GANGS, *victims, *gang("new", "1"))
 
     assert " ".join(["Harm evicts ml/old-worker-3", *harms, "Run"]) in text
+
+
+def test_a_change_of_a_task_needs_a_new_job(tmp_path):
+    others = *gang("one", "3", on="n1"), *gang("two", "3", on="n2")
+
+    text = fixes(tmp_path, node("n2"), *others, *of_job(gang("new", "1200m")))
+
+    assert "Lower the cpu request" in text
+    assert "the job must be deleted and created anew" in text
+    assert "delete the pod" not in text
+
+
+def test_a_fix_names_the_job_that_its_command_patches(tmp_path):
+    text = fixes(tmp_path, *owned(old()), *of_job(gang("new", "1")))
+
+    assert "give Volcano Job new PriorityClass high (100) Result" in text
+    assert "kubectl patch job.batch.volcano.sh new -n ml" in text
+
+
+@pytest.mark.parametrize(
+    ("spec", "is_offered"),
+    [
+        ({}, True),
+        ({"policies": [{"event": "PodEvicted", "action": "AbortJob"}]}, False),
+        ({"tasks": [{"template": {"spec": {"priorityClassName": "polite"}}}]}, False),
+    ],
+    ids=["class-of-job", "deletion-ends-job", "class-of-task"],
+)
+def test_a_lower_class_that_preempts_replaces_one_that_never_does(spec, is_offered, tmp_path):
+    polite = priority_class("polite", 500, preemptionPolicy="Never")
+    waiting = gang("new", "1", preemptionPolicy="Never")
+    job = of_job(with_spec(waiting, priorityClassName="polite"), **spec)
+
+    text = fixes(tmp_path, polite, *owned(old()), *job)
+
+    assert ("PriorityClass high (100), and delete its waiting pod" in text) is is_offered
+    assert ("&& kubectl delete pod -n ml new-worker-0" in text) is is_offered

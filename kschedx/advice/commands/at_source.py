@@ -64,6 +64,9 @@ _EFFECT_ROWS: Final = {
     TakesEffect.IN_NEW_RUN: Row(Label.NOTE, "takes effect only in a new run"),
     TakesEffect.AFTER_RESTART: Row(Label.NOTE, "takes effect when you restart the machine"),
     TakesEffect.BY_RESTARTING: Row(Label.HARM, "stops the application, and starts it again"),
+    TakesEffect.AFTER_RECREATION: Row(
+        Label.HARM, "the job must be deleted and created anew, as its webhook refuses this change"
+    ),
 }
 """The row that says how a change of a custom resource reaches its pods, for the unusual ways."""
 _MUST_PRODUCE: Final = "the resource must produce this in the"

@@ -20,18 +20,19 @@ from kschedx.advice.edits.edit import (
 )
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
-from kschedx.base.words import format_count, join_names
+from kschedx.base.words import format_count, inflect, join_names
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.quantity import format_exact, scheduler_amount, show_amount
 from kschedx.model.api.volcano import GROUP_ANNOTATION, PodGroup, Queue
-from kschedx.model.cluster.scheduling.pod_groups import VOLCANO_JOB_KIND
+from kschedx.model.cluster.scheduling.pod_groups import VOLCANO_JOB_KIND, gang_name
 from kschedx.model.cluster.views.cluster_view import ClusterView
 from kschedx.model.cluster.wording.command_line import (
     NO_COMMAND,
     CommandLine,
+    join_commands,
 )
 from kschedx.model.cluster.wording.names import relative_name
-from kschedx.model.cluster.wording.printed_commands import merge_patch_command
+from kschedx.model.cluster.wording.printed_commands import delete_command, merge_patch_command
 from kschedx.model.cluster.wording.references import ObjectIdentity
 from kschedx.model.cluster.wording.round_amounts import round_up
 
@@ -157,6 +158,18 @@ class GroupEdit(KeyedEdit):
     group: str
     """The PodGroup, as "namespace/name"."""
 
+    def message_for(self, gang: str) -> str:
+        """Return the message for a gang with this name, such as "Volcano Job train"."""
+        raise NotImplementedError
+
+    def message_in(self, namespace: str) -> str:
+        return self.message_for(f"PodGroup {relative_name(self.group, namespace)}")
+
+    def describe(self, scope: FixScope) -> str:
+        # The step changes the PodGroup's owner, if it has one.
+        cluster = scope.cluster
+        return self.message_for(gang_name(self._group(cluster), cluster.snapshot, scope.namespace))
+
     def _group(self, cluster: ClusterView) -> PodGroup:
         return cluster.snapshot.all(PodGroup)[self.group]
 
@@ -199,10 +212,8 @@ class LowerMinMember(GroupEdit, CountEdit):
     before: int
     after: int
 
-    def message_in(self, namespace: str) -> str:
-        group = relative_name(self.group, namespace)
-        pods = format_count(self.after, "pod")
-        return f"let PodGroup {group} start with {pods} instead of {self.before}"
+    def message_for(self, gang: str) -> str:
+        return f"let {gang} start with {format_count(self.after, 'pod')} instead of {self.before}"
 
     def _scaled_min_resources(self, group: PodGroup) -> dict[str, str] | None:
         """Return the group's minResources scaled to the new minMember; None if it has none.
@@ -239,8 +250,8 @@ class ChangeQueue(GroupEdit):
     cost: ClassVar[Cost] = Cost.REPAIRED
     queue: str
 
-    def message_in(self, namespace: str) -> str:
-        return f"use queue {self.queue} in PodGroup {relative_name(self.group, namespace)}"
+    def message_for(self, gang: str) -> str:
+        return f"use queue {self.queue} in {gang}"
 
     def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
         group = self._group(cluster)
@@ -262,6 +273,8 @@ class RaiseGroupPriority(GroupEdit):
 
     They are given as (value, name) in ascending order, and are the edit's milder alternatives.
     """
+    renewed_pods: tuple[str, ...] = ()
+    """The waiting pods to delete, so that their Volcano Job creates them with the new class."""
 
     def milder_versions(self) -> list[Self]:
         return [
@@ -274,18 +287,31 @@ class RaiseGroupPriority(GroupEdit):
             for index, (value, name) in enumerate(self.milder_classes)
         ]
 
-    def message_in(self, namespace: str) -> str:
-        group = relative_name(self.group, namespace)
-        return f"give PodGroup {group} PriorityClass {self.priority_class} ({self.priority})"
+    def message_for(self, gang: str) -> str:
+        message = f"give {gang} PriorityClass {self.priority_class} ({self.priority})"
+        pods = inflect(len(self.renewed_pods), "pod", "pods")
+        return f"{message}, and delete its waiting {pods}" if self.renewed_pods else message
 
     def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
         group = self._group(cluster)
         spec = replace(group.spec, priority_class_name=self.priority_class)
-        return cluster.with_objects([replace(group, spec=spec)])
+        pods = (
+            cluster.waiting[key].pod.with_spec(
+                priority=self.priority,
+                priority_class_name=self.priority_class,
+                preemption_policy=None,
+            )
+            for key in self.renewed_pods
+        )
+        return cluster.with_objects([replace(group, spec=spec), *pods])
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
         spec = {"priorityClassName": self.priority_class}
-        return self._patch_group_or_job(cluster, spec, job_spec=spec)
+        step = self._patch_group_or_job(cluster, spec, job_spec=spec)
+        if not self.renewed_pods:
+            return step
+        command = join_commands([step.command, delete_command(self.renewed_pods)])
+        return replace(step, command=command, deleted_pods=self.renewed_pods)
 
 
 class SuspendJob(GroupEdit):
@@ -302,8 +328,11 @@ class SuspendJob(GroupEdit):
     def approver(self) -> str:
         return f"the owner of Volcano Job {self.job}"
 
+    def message_for(self, gang: str) -> str:
+        return f"suspend {gang}, which has not started"
+
     def message_in(self, namespace: str) -> str:
-        return f"suspend Volcano Job {relative_name(self.job, namespace)}, which has not started"
+        return self.message_for(f"Volcano Job {relative_name(self.job, namespace)}")
 
     def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
         """Return the cluster without the Job's PodGroup and its waiting pods."""

@@ -136,6 +136,10 @@ class LifecyclePolicy(Struct, frozen=True):
     timeout: str | None = None
     """How long the action is put off; None to act at once."""
 
+    @property
+    def is_for_eviction(self) -> bool:
+        return not {"PodEvicted", "*"}.isdisjoint((self.event, *self.events))
+
 
 class TaskSpec(Struct, frozen=True):
     name: str = ""

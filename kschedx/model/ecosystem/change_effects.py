@@ -20,3 +20,5 @@ class TakesEffect(Enum):
     """The user must restart the virtual machine."""
     BY_RESTARTING = auto()
     """The operator stops the whole application, and starts it again."""
+    AFTER_RECREATION = auto()
+    """A webhook refuses the change, so the user must delete the resource and create it anew."""

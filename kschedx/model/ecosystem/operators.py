@@ -501,6 +501,8 @@ OWNER_KINDS: Final[Mapping[tuple[str, str], OwnerKind]] = {
             f"{_SPARK_ROLE}.template": Scalar.PRESENCE,
         },
     ),
+    # Upstream: volcano pkg/webhooks/admission/jobs/validate/admit_job.go validateJobUpdate.
+    ("batch.volcano.sh", "Job"): OwnerKind(takes_effect=TakesEffect.AFTER_RECREATION),
     ("trainer.kubeflow.org", "TrainJob"): OwnerKind(
         setting_paths={RESOURCES: "trainer.resourcesPerNode", REPLICAS: "trainer.numNodes"},
         takes_effect=TakesEffect.IN_NEW_RUN,

@@ -297,7 +297,6 @@ GUARD_WORDS: Final = frozenset(
 _WITHOUT_NAMED_PODS: Final = frozenset(
     {
         "actions.summerwind.dev",
-        "batch.volcano.sh",
         "kubeflow.org",
         *({group for group, _ in OWNER_KINDS} - {group for group, _ in REPLACEMENTS}),
     }

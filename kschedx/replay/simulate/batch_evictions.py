@@ -138,6 +138,6 @@ class BatchEvictions(Record, dict=True):
             policy for task in job.spec.tasks if task.name == role for policy in task.policies
         )
         for policy in (*of_task, *job.spec.policies):
-            if {"PodEvicted", "*"} & {policy.event, *policy.events}:
+            if policy.is_for_eviction:
                 return policy
         return None

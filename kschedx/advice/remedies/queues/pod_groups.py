@@ -50,7 +50,7 @@ from kschedx.diagnosis.rejections.closest_nodes import PodAndRejectingNode
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.quantity import scheduler_amount
 from kschedx.model.api.release import Release
-from kschedx.model.api.scheduling import PriorityClass
+from kschedx.model.api.scheduling import PREEMPT_NEVER, PriorityClass
 from kschedx.model.api.volcano import VICTIM_SWITCHES, PodGroup, Queue
 from kschedx.model.cluster.scheduling.pod_groups import (
     gang_name,
@@ -329,23 +329,52 @@ class GroupSolver(Solver[ProposedEdits]):
     def _priority_edits(self) -> Iterator[Edit]:
         """Yield an edit that gives the group the highest PriorityClass. `fit_amounts` may lower it.
 
-        Nothing is yielded if the group already has the highest priority in its queue.
+        Nothing is yielded if the group already has the highest priority in its queue, unless its
+        class forbids preemption: then any class that allows it may do.
         """
+        renewed_pods = self._pods_with_polite_class()
         priorities = [
             other.priority
             for key, other in self.batch.groups.items()
             if key != self.group.key and other.queue == self.group.queue
         ]
-        if not priorities or max(priorities) < self.group.priority:
+        if not priorities or (max(priorities) < self.group.priority and not renewed_pods):
             return
         classes = sorted(
             (item.value, item.name)
             for item in self.cluster.snapshot.all(PriorityClass).values()
-            if item.value > self.group.priority and not item.name.startswith("system-")
+            if not item.name.startswith("system-")
+            and (
+                item.preemption_policy != PREEMPT_NEVER
+                if renewed_pods
+                else item.value > self.group.priority
+            )
         )
         if classes:
             *lower_classes, (value, name) = classes
-            yield RaiseGroupPriority(self.group.key, value, name, tuple(lower_classes))
+            yield RaiseGroupPriority(
+                self.group.key, value, name, tuple(lower_classes), renewed_pods
+            )
+
+    def _pods_with_polite_class(self) -> tuple[str, ...]:
+        """Return the waiting pods that never preempt because of the class of their Volcano Job.
+
+        Return none if the job would not simply create them again with its class.
+        """
+        snapshot = self.cluster.snapshot
+        job = job_of(snapshot.all(PodGroup)[self.group.key], snapshot)
+        if job is None or any(task.template.spec.priority_class_name for task in job.spec.tasks):
+            return ()
+        # For a Volcano Job, the deletion of a pod is an eviction.
+        policies = chain(job.spec.policies, *(task.policies for task in job.spec.tasks))
+        if any(policy.is_for_eviction for policy in policies):
+            return ()
+        waiting = (self.cluster.waiting.get(member.pod) for member in self.group.members)
+        return tuple(
+            view.key
+            for view in waiting
+            if view is not None and view.pod.spec.preemption_policy == PREEMPT_NEVER
+        )
 
     # The replays that test the edits.
 
