@@ -62,7 +62,10 @@ def running(
 def pod_spec(cpu: str, **more: Any) -> dict[str, Any]:
     resources = more.pop("resources", {"requests": {"cpu": cpu}})
     image = more.pop("image", "app:1")
-    return {"containers": [{"name": "main", "image": image, "resources": resources}], **more}
+    container = {"name": "main", "image": image, "resources": resources}
+    if mounted := more.pop("mounted", None):
+        container["volumeMounts"] = [{"name": mounted, "mountPath": "/data"}]
+    return {"containers": [container], **more}
 
 
 def workload(kind: str, name: str, replicas: int | None, cpu: str, **more: Any) -> str:

@@ -31,8 +31,8 @@ from tests.findings.sets import (
 CASES: dict[str, Case] = {
     "all fits": (TWO, [workload("Deployment", "x", 2, "2")], []),
     "the same claim in other words": (
-        cluster(node("a"), existing_set("db", "1", "a", workload_spec=claims("1Gi"))),
-        [workload("StatefulSet", "db", 1, "1", workload_spec=claims("1024Mi"))],
+        cluster(node("a"), existing_set("db", "1", "a", workload_spec=claims("1Gi"), mounted="d")),
+        [workload("StatefulSet", "db", 1, "1", workload_spec=claims("1024Mi"), mounted="d")],
         [],
     ),
     "a Job that exists, and one that Argo CD recreates": (

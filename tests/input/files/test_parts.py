@@ -68,9 +68,9 @@ IN_ONE_PIECE = {
 
 @pytest.fixture(autouse=True)
 def _small_parts(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(parts, "PART_BYTES", 1100)
+    monkeypatch.setattr(parts, "PART_BYTES", 1300)
     monkeypatch.setattr(parts, "_MAX_ITEM_BYTES", 4000)
-    monkeypatch.setattr(decode, "PART_BYTES", 950)  # the first block holds the List's header
+    monkeypatch.setattr(decode, "PART_BYTES", 1150)  # the first block holds the List's header
     monkeypatch.setattr(decode, "_LONG_LIST_BYTES", 0)
 
 

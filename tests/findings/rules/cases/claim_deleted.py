@@ -1,7 +1,7 @@
 """The cases of the rule claim-deleted, each with its expected findings."""
 
 from tests.findings.rules.objects import CLAIM, Case, claims
-from tests.findings.sets import cluster, document, existing_set, node, pod_spec, workload
+from tests.findings.sets import cluster, document, existing_set, node, workload
 
 
 def claim(name: str, **spec: str) -> str:
@@ -12,16 +12,14 @@ def claim(name: str, **spec: str) -> str:
 def scaled_down(policy: str, reclaim: str = "Delete") -> tuple:
     workload_spec = claims("1Gi") | {"persistentVolumeClaimRetentionPolicy": {"whenScaled": policy}}
     volume = {"persistentVolumeReclaimPolicy": reclaim}
-    (main,) = pod_spec("1")["containers"]
-    containers = [main | {"volumeMounts": [{"name": "d", "mountPath": "/data"}]}]
     stored = (
-        existing_set("db", "1", "a", "a", workload_spec=workload_spec, containers=containers),
+        existing_set("db", "1", "a", "a", workload_spec=workload_spec, mounted="d"),
         claim("d-db-0"),
         claim("d-db-1", volumeName="v"),
         document("v1", "PersistentVolume", {"name": "v"}, spec=volume),
     )
     return cluster(node("a"), *stored), [
-        workload("StatefulSet", "db", 1, "1", workload_spec=workload_spec, containers=containers)
+        workload("StatefulSet", "db", 1, "1", workload_spec=workload_spec, mounted="d")
     ]
 
 
