@@ -382,3 +382,24 @@ def test_a_job_and_its_pods_get_the_same_answer(target: list[str]) -> None:
     report = json.loads(ask("preempt", *target, "-f", "example:gang", "-o", "json").out)
 
     assert report["message"].startswith("No: Volcano would evict nothing for Volcano Job ml/train")
+
+
+@pytest.mark.parametrize(
+    ("plugin", "name"),
+    [
+        ("{name: drf, enableHierarchy: true}", "enableHierarchy of drf"),
+        ("{name: capacity, arguments: {ancestorReclaimLevel: 1}}", "ancestorReclaimLevel"),
+        ("{name: task-topology}", "task-topology"),
+    ],
+)
+@pytest.mark.parametrize(
+    ("running", "opening"),
+    [(old(), "Perhaps:"), (old(priorityClassName="system-node-critical"), "Probably not:")],
+)
+def test_a_setting_that_is_not_replayed_puts_the_answer_in_doubt(
+    plugin: str, name: str, running: list[Object], opening: str, tmp_path: Path
+) -> None:
+    report = report_on(tmp_path, [settings(second=plugin), *running, *new()], "--no-fixes")
+
+    assert report["message"].startswith(opening)
+    assert any(name in row["text"] for row in report["rows"] if row["label"] == "Unsure")

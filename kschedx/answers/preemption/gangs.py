@@ -56,8 +56,6 @@ _RESULT_WITHOUT_EVICTIONS: Final = {
     GroupState.MAKES_ROOM: GangResult.UNDER_WAY,
 }
 _MAX_FURTHER_SESSIONS: Final = 3
-_PLUGINS_THAT_PROTECT: Final = ("cdp", "pdb")
-"""The plugins that are not replayed and never block a gang, but may protect its victims."""
 
 
 class _Findings(Record):
@@ -207,13 +205,15 @@ def _after_other_gangs(
 def _findings(subject: str, explanation: GroupExplanation, session: BatchSession) -> _Findings:
     """Return what the session does for the gang that is called `subject`."""
     batch = session.batch
+    # Even a feature that never blocks a gang may change who is evicted.
+    features = batch.not_modelled if explanation.state.is_waiting else explanation.may_refuse
     gang = GangPreemption(
         explanation.name,
         _RESULT_WITHOUT_EVICTIONS.get(explanation.state, GangResult.EVICTS_NOTHING),
         subject,
         waiting_count=len(explanation.waiting) + len(explanation.starts),
         placed_count=len(explanation.starts),
-        is_in_doubt=bool(explanation.may_refuse or batch.default_config_reason),
+        is_in_doubt=bool(features or batch.default_config_reason),
         paragraphs=tuple(explanation.paragraphs()),
     )
     if explanation.evicted:
@@ -224,8 +224,8 @@ def _findings(subject: str, explanation: GroupExplanation, session: BatchSession
         reason = f"{subject} has no pods yet"
         gang = replace(gang, result=GangResult.NOT_CHECKED, reason=reason)
     elif explanation.state.is_problem and batch.unmodelled_evicting_features:
-        features = join_names(batch.unmodelled_evicting_features)
-        reason = f"Volcano may evict for {subject} by {features}, which kschedx does not replay"
+        actions = join_names(batch.unmodelled_evicting_features)
+        reason = f"Volcano may evict for {subject} by {actions}, which kschedx does not replay"
         gang = replace(gang, result=GangResult.NOT_CHECKED, reason=reason)
     elif (forbidden := explanation.no_eviction) is not None:
         gang = replace(gang, reason=forbidden.reason, reason_code=forbidden.code)
@@ -256,14 +256,12 @@ def _findings_on_evictions(
     waiting = {member.pod for member in explanation.waiting}
     nodes = [node for pod, node in after.batch.binds.items() if pod in waiting]
     actions = (victim.reason for victim in session.batch.evictions if victim.pod in evicted)
-    may_protect = any(name in _PLUGINS_THAT_PROTECT for name in session.batch.not_modelled)
     gang = replace(
         gang,
         result=GangResult.STARTS,
         actions=tuple(dict.fromkeys(actions)),
         placed_count=gang.placed_count + len(nodes),
         broken_gangs=evictions.broken_gangs,
-        is_in_doubt=gang.is_in_doubt or may_protect,
         is_refused=explanation.is_refused,
     )
     rows = list(evictions.rows())

@@ -11,7 +11,7 @@ wrong type gets its default, as it does upstream.
 """
 
 import enum
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from typing import Any, Final
 
 from kschedx.base.errors import KschedxError
@@ -199,13 +199,28 @@ class VolcanoConfiguration(Record):
 
         If there are any, the real scheduler may not place a pod that kschedx places.
         """
-        return tuple(name for name in self.not_modelled if name not in _NON_BLOCKING_PLUGINS)
+        harmless = (*_NON_BLOCKING_PLUGINS, *self._unmodelled_settings())
+        return tuple(name for name in self.not_modelled if name not in harmless)
 
     @property
     def not_modelled(self) -> tuple[str, ...]:
-        """The names of the configured actions and plugins that kschedx does not model."""
+        """The names of the configured actions, plugins and settings that are not modelled."""
         plugins = (p.name for tier in self.tiers for p in tier if p.name not in PLUGINS)
-        return tuple(dict.fromkeys((*self.gang_eviction_actions, *plugins)))
+        names = (*self.gang_eviction_actions, *plugins, *self._unmodelled_settings())
+        return tuple(dict.fromkeys(names))
+
+    def _unmodelled_settings(self) -> Iterator[str]:
+        """Yield the settings of modelled plugins that change the victims, and are not modelled."""
+        if self.has_hierarchy("drf"):
+            yield "enableHierarchy of drf"
+        capacity = self.plugin("capacity")
+        if capacity and capacity.arguments.integer("ancestorReclaimLevel", 0):
+            yield "ancestorReclaimLevel of capacity"
+
+    def has_hierarchy(self, name: str) -> bool:
+        """Return whether the plugin with this name treats the queues as a tree."""
+        plugin = self.plugin(name)
+        return plugin is not None and plugin.enabled(Switch.HIERARCHY)
 
     @property
     def gang_eviction_actions(self) -> tuple[str, ...]:
