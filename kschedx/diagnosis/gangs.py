@@ -184,6 +184,8 @@ class GroupExplanation(Record):
     """
     is_refused: Hidden[bool] = False
     """Whether the replay evicts pods, but the real Volcano keeps reporting that no node fits."""
+    in_vain_reason: Hidden[str] = ""
+    """Why the group does not start after the evictions; empty if it does, or nobody has looked."""
     is_held: Hidden[bool] = False
     """Whether the replay admits the group, but Volcano has long left it Pending."""
     victim_search: Hidden[VictimSearch] = VictimSearch()
@@ -212,10 +214,17 @@ class GroupExplanation(Record):
             if self.terminating_pods:
                 return "the pods in its way are still terminating"
             pods = f"{format_count(len(self.evicted), 'pod')} for it" if self.evicted else "others"
+            if self.in_vain_reason:
+                return f"Volcano would evict {pods}, but then {self.in_vain_reason}"
             return f"Volcano {'has yet to' if self.stalled_rows else 'would first'} evict {pods}"
         if self._is_behind_other_groups:
             return f"{join_few_names(self.ahead)} {inflect(len(self.ahead), 'comes', 'come')} first"
         return f"only {self.placed_count} of the {self.min_member} pods that it needs would start"
+
+    @property
+    def is_blocked(self) -> bool:
+        """Whether the group does not start, even after the evictions that are made for it."""
+        return self.state.is_problem or bool(self.in_vain_reason)
 
     @property
     def reason_in_queue(self) -> str:
@@ -288,7 +297,7 @@ class GroupExplanation(Record):
         if lead_outlook := next((lead.outlook for lead in self.leads if lead.outlook), None):
             return lead_outlook
         # If the real Volcano does not act as replayed, nothing can be predicted.
-        if self.stalled_rows:
+        if self.stalled_rows or self.in_vain_reason:
             return None
         if self.state is GroupState.MAKES_ROOM:
             return waiting_outlook("those pods have terminated")

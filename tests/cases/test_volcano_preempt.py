@@ -336,6 +336,12 @@ def test_evictions_are_in_vain_if_the_victims_take_the_room_back(tmp_path: Path)
 
     assert report["gang"]["result"] == "evicts-in-vain"
     assert "the replacements of the victims get the room" in report["message"]
+    for target in ("pg/new", "queue/q"):
+        objects = cluster(first, *victim, *new("4"))
+        why = ask_about(tmp_path, objects, "why", target, "--exit-code")
+        assert f"but then {report['gang']['reason']}" in flat(why.out)
+        assert "It waits until" not in why.out
+        assert why.code == 1
 
 
 @pytest.mark.parametrize(
@@ -394,7 +400,10 @@ def test_a_job_and_its_pods_get_the_same_answer(target: list[str]) -> None:
 )
 @pytest.mark.parametrize(
     ("running", "opening"),
-    [(old(), "Perhaps:"), (old(priorityClassName="system-node-critical"), "Probably not:")],
+    [
+        (old(), "Perhaps:"),
+        (annotated(old(), **{"volcano.sh/preemptable": "false"}), "Probably not:"),
+    ],
 )
 def test_a_setting_that_is_not_replayed_puts_the_answer_in_doubt(
     plugin: str, name: str, running: list[Object], opening: str, tmp_path: Path

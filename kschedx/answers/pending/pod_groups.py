@@ -5,7 +5,7 @@ explained alone. This module replays one "session", in which Volcano decides abo
 groups, and reports on the one that the user has named. A `Batch` is the result of such a session.
 """
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from typing import Self
 
 from kschedx.advice.edits.edit import Edits
@@ -27,7 +27,7 @@ from kschedx.answers.question.targets import (
 from kschedx.base.errors import KschedxError
 from kschedx.base.record import Record, replace
 from kschedx.base.words import OnProgress, join_few_names, join_names, no_progress
-from kschedx.diagnosis.gangs import GroupExplanation, binds_and_evictions, explain_group
+from kschedx.diagnosis.gangs import GroupExplanation, GroupState, binds_and_evictions, explain_group
 from kschedx.diagnosis.leads.lead import Lead
 from kschedx.model.api.meta import Object
 from kschedx.model.api.node import Node
@@ -143,6 +143,40 @@ class BatchSession(Record):
         """Replay a session of the same scheduler on a later state of the cluster."""
         return replace(self.of_cluster(cluster, self.setup, self.scheduler), is_real=False)
 
+    def afterwards(self) -> Self:
+        """Replay the session after all pods that are evicted or terminating have ended."""
+        from kschedx.replay.simulate.batch_evictions import BatchEvictions
+
+        return self.on(BatchEvictions(self.batch, self.cluster).cluster_afterwards())
+
+
+def why_in_vain(explanation: GroupExplanation, after: BatchSession) -> str:
+    """Return why a group gets no node in the session `after` its evictions.
+
+    The result is empty if it gets one, or goes on to evict further pods.
+    """
+    binds = after.batch.binds
+    if explanation.starts or any(member.pod in binds for member in explanation.waiting):
+        return ""
+    if any(victim in binds for victim in explanation.evicted):
+        return "the replacements of the victims get the room"
+    group = after.batch.groups[explanation.name]
+    then = explain_group(group, after.batch, after.cluster, is_real=False)
+    return "" if then.state is GroupState.MAKES_ROOM else f"it still waits, as {then.reason}"
+
+
+def _with_in_vain_reasons(
+    groups: Sequence[GroupExplanation], session: BatchSession
+) -> Sequence[GroupExplanation]:
+    """Add to each group that evicts why that is in vain. This takes at most one more session."""
+    if not any(group.evicted for group in groups):
+        return groups
+    after = session.afterwards()
+    return [
+        replace(group, in_vain_reason=why_in_vain(group, after)) if group.evicted else group
+        for group in groups
+    ]
+
 
 def _group_of_pod(pod: Pod, snapshot: Snapshot) -> PodGroup | None:
     """Return the PodGroup of a pending pod; None if the pod has no group or is not pending."""
@@ -171,6 +205,7 @@ def _why_group(
     """Explain a PodGroup. `asked` is the job or pod that the user named instead of the group."""
     batch = session.batch
     explanation = explain_with_leads(session, key_of(group), asked)
+    [explanation] = _with_in_vain_reasons([explanation], session)
     fixes = None
     if question.with_fixes:
         fixes = find_fixes(session, explanation, shows_all=question.all_fixes)
@@ -250,7 +285,8 @@ def _why_queue(session: BatchSession, queue: Queue) -> QueueReport:
     """Return the report on a queue, with an explanation of each PodGroup that waits in it."""
     batch = session.batch
     queued = (group for group in batch.groups.values() if group.queue == queue.name)
-    groups = (explain_group(group, batch, session.cluster) for group in queued)
+    explained = [explain_group(group, batch, session.cluster) for group in queued]
+    groups = _with_in_vain_reasons(explained, session)
     return QueueReport(
         scheduler=session.scheduler.name,
         queue=QueueRow.of(batch.queues[queue.name]),

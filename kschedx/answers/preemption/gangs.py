@@ -17,6 +17,7 @@ from kschedx.answers.pending.pod_groups import (
     explain_with_leads,
     find_fixes,
     require_batch_kinds,
+    why_in_vain,
 )
 from kschedx.answers.preemption.gang_aftermath import Evictions
 from kschedx.answers.preemption.question import PreemptQuestion, assumed_priority
@@ -45,7 +46,6 @@ from kschedx.output.reports.preempt import PreemptReport
 from kschedx.output.reports.settled import Settled
 from kschedx.output.reports.victims import EvictedPod
 from kschedx.replay.engine.causes.queues import GroupMissing
-from kschedx.replay.simulate.batch_evictions import BatchEvictions
 from kschedx.rows.row import Label, Row, in_label_order
 from kschedx.rows.victim_table import VictimTable
 
@@ -197,7 +197,7 @@ def _after_other_gangs(
         serves_others = batch.binds or (batch.evictions and "allocate" in batch.actions)
         if has_own_obstacle or not (explanation.state.is_problem and serves_others):
             break
-        session = session.on(BatchEvictions(session.batch, session.cluster).cluster_afterwards())
+        session = session.afterwards()
         explanation = explain_with_leads(session, explanation.name)
     return session, explanation
 
@@ -252,7 +252,6 @@ def _findings_on_evictions(
     evicted = set(explanation.evicted)
     evictions = Evictions(session, key, [pods[victim] for victim in explanation.evicted])
     after = evictions.next_session
-    then = explain_group(after.batch.groups[key], after.batch, after.cluster, is_real=False)
     waiting = {member.pod for member in explanation.waiting}
     nodes = [node for pod, node in after.batch.binds.items() if pod in waiting]
     actions = (victim.reason for victim in session.batch.evictions if victim.pod in evicted)
@@ -266,14 +265,10 @@ def _findings_on_evictions(
     )
     rows = list(evictions.rows())
     if not gang.placed_count:
-        reason = f"it still waits, as {then.reason}"
-        if any(pod.key in after.batch.binds for pod in evictions.victims):
-            reason = "the replacements of the victims get the room"
-        elif then.state is GroupState.MAKES_ROOM:
-            reason = ""
-        if reason:
+        if reason := why_in_vain(explanation, after):
             gang = replace(gang, result=GangResult.EVICTS_IN_VAIN, reason=reason)
         else:
+            then = explain_group(after.batch.groups[key], after.batch, after.cluster, is_real=False)
             placed_count = sum(bool(member.node) for member in then.waiting)
             gang = replace(gang, placed_count=placed_count, is_in_doubt=True)
             rows.append(

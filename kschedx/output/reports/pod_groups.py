@@ -62,7 +62,7 @@ class PodGroupReport(BatchReport, kw_only=True):
     @published
     def finding(self) -> bool:
         """Whether there is a problem to report, which is the case if the PodGroup is blocked."""
-        return self.group.state.is_problem
+        return self.group.is_blocked
 
     def fix(self, number: int) -> Fix:
         """Return the fix with this number. Raises KschedxError if there is none."""
@@ -151,7 +151,7 @@ class QueueReport(BatchReport, kw_only=True):
     @published
     def finding(self) -> bool:
         """Whether there is a problem to report, meaning that a PodGroup in the queue is blocked."""
-        return any(group.state.is_problem for group in self.groups)
+        return any(group.is_blocked for group in self.groups)
 
     def fix(self, number: int) -> Fix:
         """Always raise KschedxError, because fixes exist only for a single PodGroup."""

@@ -24,7 +24,7 @@ def group_card(report: PodGroupReport) -> Card:
     """Return the card on one PodGroup."""
     return Card(
         verdict=report.message,
-        tone=_TONES.get(report.group.state, Tone.WRONG),
+        tone=Tone.WRONG if report.finding else _TONES.get(report.group.state, Tone.WRONG),
         rows=report.rows,
         outlook=" ".join(report.outlook),
         what_to_do=None if report.fixes is None else WhatToDo(report.fixes),
