@@ -412,3 +412,22 @@ def test_a_setting_that_is_not_replayed_puts_the_answer_in_doubt(
 
     assert report["message"].startswith(opening)
     assert any(name in row["text"] for row in report["rows"] if row["label"] == "Unsure")
+
+
+@pytest.mark.parametrize(
+    ("config_map", "words"),
+    [
+        (settings("allocate, gangPreempt"), "no action 'gangPreempt' (did you mean gangpreempt?)"),
+        (settings() | {"data": {}}, "has no valid configuration"),
+    ],
+)
+@pytest.mark.parametrize("command", ["preempt", "why"])
+def test_an_invalid_config_map_is_named(
+    config_map: Object, words: str, command: str, tmp_path: Path
+) -> None:
+    objects = cluster(config_map, *old(), *new())
+
+    screen = flat(ask_about(tmp_path, objects, command, "pg/new", "--no-fixes").out)
+
+    assert "ConfigMap volcano-scheduler-configmap" in screen
+    assert words in screen

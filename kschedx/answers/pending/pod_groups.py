@@ -334,7 +334,8 @@ def batch_notes(batch: Batch) -> Iterator[str]:
 def doubt_rows(batch: Batch) -> Iterator[Row]:
     """Yield the limits of the Volcano replay that could change whether a group starts."""
     if batch.default_config_reason:
-        yield Row(Label.UNSURE, "Volcano's default configuration is assumed")
+        reason = batch.default_config_reason
+        yield Row(Label.UNSURE, f"Volcano's default configuration is assumed, as {reason}")
     if batch.not_modelled:
         names = join_few_names(batch.not_modelled)
         yield Row(Label.UNSURE, f"not simulated, but in Volcano's configuration: {names}")

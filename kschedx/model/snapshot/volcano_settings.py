@@ -9,6 +9,7 @@ from collections.abc import Iterator, Mapping
 from typing import Any, Final
 
 from kschedx.base.errors import KschedxError
+from kschedx.base.similar import closest_names
 from kschedx.model.api.meta import StringMap
 from kschedx.model.api.volcano import ACTIONS, PLUGINS
 from kschedx.model.snapshot.config_maps import yaml_values
@@ -64,9 +65,14 @@ def _mappings_in(value: Any) -> Iterator[Mapping[str, Any]]:
 
 
 def _known_actions(value: Any) -> Iterator[str]:
-    """Yield the known actions in a comma-separated list, such as "enqueue, allocate"."""
+    """Yield the known actions in a comma-separated list, such as "enqueue, allocate".
+
+    A misspelt one is kept, because it makes Volcano reject the whole configuration.
+    """
     names = value.split(",") if isinstance(value, str) else ()
-    return (name.strip() for name in names if name.strip() in ACTIONS)
+    for name in map(str.strip, names):
+        if name in ACTIONS or closest_names(name, ACTIONS, 1):
+            yield name
 
 
 def _trim_plugin(plugin: Mapping[str, Any]) -> dict[str, Any]:

@@ -40,6 +40,10 @@ KEPT = {
 CASES: dict[str, tuple[StringMap, object]] = {
     "settings": ({"volcano-scheduler.conf": CONFIGURED, "password": "hunter2"}, KEPT),
     "a file with another name": ({"volcano-scheduler-ci.conf": CONFIGURED}, KEPT),
+    "a misspelt action": (
+        {"volcano-scheduler.conf": "actions: allocate, gangPreempt, hunter2"},
+        {"actions": "allocate, gangPreempt", "tiers": []},
+    ),
     "no configuration": ({"password": "hunter2"}, None),
     "text": ({"volcano-scheduler.conf": "hunter2"}, None),
     "broken": ({"volcano-scheduler.conf": "actions: [hunter2"}, None),

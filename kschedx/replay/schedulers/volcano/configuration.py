@@ -268,14 +268,18 @@ def configuration_from_config_map(config_map: ConfigMap | None) -> VolcanoConfig
 
     If that is missing or invalid, return the default, with the reason in `default_config_reason`.
     """
+    source = f"ConfigMap {VOLCANO_CONFIG_MAP}"
     if config_map is None:
-        return VolcanoConfiguration(
-            default_config_reason=f"ConfigMap {VOLCANO_CONFIG_MAP} was not read"
-        )
+        return VolcanoConfiguration(default_config_reason=f"{source} was not read")
     try:
-        return parse_text(configured_text(config_map.data), VOLCANO_CONFIG_MAP)
+        if text := configured_text(config_map.data):
+            return parse_text(text, source)
+        # A snapshot keeps nothing of a file that is not valid YAML.
+        reason = f"{source} has no valid configuration"
     except KschedxError as error:
-        return VolcanoConfiguration(default_config_reason=error.message)
+        hint = f" ({error.hint})" if error.hint not in (None, "", _DEFAULT_HINT) else ""
+        reason = f"Volcano rejects {error.message}{hint}"
+    return VolcanoConfiguration(default_config_reason=reason)
 
 
 def _parse_document(value: object) -> VolcanoConfiguration:
