@@ -184,6 +184,8 @@ class GroupExplanation(Record):
     """
     is_refused: Hidden[bool] = False
     """Whether the replay evicts pods, but the real Volcano keeps reporting that no node fits."""
+    may_not_admit: Hidden[tuple[str, ...]] = ()
+    """Features that are not modelled, and may leave Pending a group that the replay admits."""
     in_vain_reason: Hidden[str] = ""
     """Why the group does not start after the evictions; empty if it does, or nobody has looked."""
     is_held: Hidden[bool] = False
@@ -198,6 +200,9 @@ class GroupExplanation(Record):
         """A short clause that says why the group is pending, or what happens to it now."""
         if self._deciding_obstacle is not None:
             return self._deciding_obstacle.reason
+        if self.is_admission_unknown:
+            features = join_names(self.may_not_admit)
+            return f"whether it is enqueued is not checked, as that depends on {features}"
         if self.state is GroupState.STARTS:
             but = f", but {join_few_names(self.may_refuse)} may refuse" if self.may_refuse else ""
             return f"{format_count(len(self.starts), 'pod')} would get a node now{but}"
@@ -220,6 +225,12 @@ class GroupExplanation(Record):
         if self._is_behind_other_groups:
             return f"{join_few_names(self.ahead)} {inflect(len(self.ahead), 'comes', 'come')} first"
         return f"only {self.placed_count} of the {self.min_member} pods that it needs would start"
+
+    @property
+    def is_admission_unknown(self) -> bool:
+        """Whether the pods or evictions that come next rest on an admission that is not checked."""
+        is_next = self.state in (GroupState.ADMITTED, GroupState.MAKES_ROOM)
+        return is_next and bool(self.may_not_admit)
 
     @property
     def is_blocked(self) -> bool:
@@ -297,7 +308,7 @@ class GroupExplanation(Record):
         if lead_outlook := next((lead.outlook for lead in self.leads if lead.outlook), None):
             return lead_outlook
         # If the real Volcano does not act as replayed, nothing can be predicted.
-        if self.stalled_rows or self.in_vain_reason:
+        if self.stalled_rows or self.in_vain_reason or self.is_admission_unknown:
             return None
         if self.state is GroupState.MAKES_ROOM:
             return waiting_outlook("those pods have terminated")
@@ -313,7 +324,7 @@ class GroupExplanation(Record):
     @published
     def message(self) -> str:
         """The group's state and the reason for it, in one sentence."""
-        if self.is_held:
+        if self.is_held or self.is_admission_unknown:
             verb = "waits"
         elif self.state is GroupState.STARTS and (self.may_refuse or self.stalled_rows):
             verb = "may start"
@@ -408,6 +419,9 @@ def explain_group(  # noqa: PLR0913
         has_requests = all(any(view.spec_requests.values()) for view in views if view)
         obstacle = actions_reason(batch.actions, has_requests=has_requests)
 
+    # The enqueue action asks no plugin about a group without minResources.
+    asks_plugins = "enqueue" in batch.actions and group.min_resources is not None
+    is_new = group.phase_before == "Pending"
     return GroupExplanation(
         name=group.key,
         queue=group.queue,
@@ -426,6 +440,7 @@ def explain_group(  # noqa: PLR0913
         protected=protected,
         scheduler_message=group.message,
         may_refuse=batch.unmodelled_blocking_features,
+        may_not_admit=batch.unmodelled_admitting_features if is_new and asks_plugins else (),
         asked_about=asked,
         obstacle=obstacle,
         terminating_pods=tuple(seconds_left),

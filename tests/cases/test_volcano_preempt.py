@@ -431,3 +431,22 @@ def test_an_invalid_config_map_is_named(
 
     assert "ConfigMap volcano-scheduler-configmap" in screen
     assert words in screen
+
+
+@pytest.mark.parametrize(
+    "queues",
+    [[queue("top"), queue("q", parent="top")], [queue("root", capability={"cpu": "4"})]],
+)
+@pytest.mark.parametrize("pod_count", [0, 1])
+def test_admission_to_a_tree_of_queues_is_not_checked(
+    queues: list[Object], pod_count: int, tmp_path: Path
+) -> None:
+    tree = settings(second="{name: capacity, enableHierarchy: true}")
+    waiting = with_spec(new(), minResources={"cpu": "1"})[: 1 + pod_count]
+    objects = [tree, *queues, *old(), *waiting]
+
+    report = report_on(tmp_path, objects)
+    why = flat(ask_about(tmp_path, cluster(*objects), "why", "pg/new").out)
+
+    assert (report["gang"]["result"], report["evicted"]) == ("not-checked", [])
+    assert "waits: whether it is enqueued is not checked" in why

@@ -177,7 +177,8 @@ def _with_priority(group: PodGroup, assumed: RaisePriority, cluster: ClusterView
 def _explain_with_pods(session: BatchSession, key: str) -> tuple[BatchSession, GroupExplanation]:
     """Explain a PodGroup. If its Job creates the pods next, go on to the session that has them."""
     explanation = explain_with_leads(session, key)
-    if explanation.state is not GroupState.ADMITTED or explanation.stalled_rows:
+    is_uncertain = explanation.stalled_rows or explanation.is_admission_unknown
+    if explanation.state is not GroupState.ADMITTED or is_uncertain:
         return session, explanation
     cluster = with_created_pods(key, session.cluster, session.setup.server_release)
     if cluster is None:
@@ -216,6 +217,11 @@ def _findings(subject: str, explanation: GroupExplanation, session: BatchSession
         is_in_doubt=bool(features or batch.default_config_reason),
         paragraphs=tuple(explanation.paragraphs()),
     )
+    if explanation.is_admission_unknown:
+        features = join_names(explanation.may_not_admit)
+        reason = f"{subject} may evict only once it is enqueued, and that depends on {features}"
+        gang = replace(gang, result=GangResult.NOT_CHECKED, reason=reason)
+        return _Findings(gang=gang, rows=explanation.stalled_rows, not_checked=True)
     if explanation.evicted:
         return _findings_on_evictions(gang, explanation, session)
 

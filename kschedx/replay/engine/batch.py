@@ -192,6 +192,8 @@ class Batch(Record):
 
     Because of them, a group that starts in the simulation may not start in the real cluster.
     """
+    unmodelled_admitting_features: tuple[str, ...] = ()
+    """Those of the `unmodelled_blocking_features` that decide whether a PodGroup is enqueued."""
     unmodelled_evicting_features: tuple[str, ...] = ()
     """Features that kschedx does not model, and that may evict pods for a pending PodGroup."""
     default_config_reason: str = ""

@@ -120,7 +120,12 @@ def batch_of(session: Session, closing: WrittenStatuses, queues: dict[str, Queue
     for pod_group in groups.values():
         if pod_group.queue in phases:
             phases[pod_group.queue][pod_group.phase] += 1
-    unmodelled_features = tuple(_unmodelled_features(session))
+    queue_features = tuple(_unmodelled_queue_features(session))
+    unmodelled_features = (*_unmodelled_group_features(session), *queue_features)
+    # Of the plugins that model queues, only capacity looks at a queue's parent.
+    admitting_features = queue_features if session.configuration.has_hierarchy("capacity") else ()
+    if session.configuration.plugin("resourcequota"):
+        admitting_features = (*admitting_features, "resourcequota")
     return Batch(
         queues={
             name: replace(queue, group_count_by_phase=dict(phases[name]))
@@ -139,20 +144,28 @@ def batch_of(session: Session, closing: WrittenStatuses, queues: dict[str, Queue
             *session.configuration.unmodelled_blockers,
             *unmodelled_features,
         ),
+        unmodelled_admitting_features=admitting_features,
         unmodelled_evicting_features=session.configuration.gang_eviction_actions,
         default_config_reason=session.configuration.default_config_reason,
     )
 
 
-def _unmodelled_features(session: Session) -> Iterator[str]:
-    """Yield the features that the cluster's PodGroups or queues use and kschedx does not model."""
+def _unmodelled_group_features(session: Session) -> Iterator[str]:
+    """Yield the features that the cluster's PodGroups use and kschedx does not model."""
     specs = [job.group.spec for job in session.jobs.values()]
     if any(spec.network_topology is not None for spec in specs):
         yield "network topologies (HyperNodes)"
     if any(spec.sub_group_policy for spec in specs):
         yield "sub-groups"
+
+
+def _unmodelled_queue_features(session: Session) -> Iterator[str]:
+    """Yield the features that the cluster's queues use and kschedx does not model."""
     if any(queue.spec.parent not in ("", "root") for queue in session.queues.values()):
         yield "queues below other queues"
+    root = session.queues.get("root")
+    if root and root.spec.capability and session.configuration.has_hierarchy("capacity"):
+        yield "the capability of queue root"
 
 
 def _group_result(job: JobInfo, session: Session, closing: WrittenStatuses) -> Group:
