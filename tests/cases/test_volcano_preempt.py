@@ -450,3 +450,13 @@ def test_admission_to_a_tree_of_queues_is_not_checked(
 
     assert (report["gang"]["result"], report["evicted"]) == ("not-checked", [])
     assert "waits: whether it is enqueued is not checked" in why
+
+
+def test_without_a_target_a_gang_that_has_no_pods_yet_is_answered(tmp_path: Path) -> None:
+    urgent = with_spec(new(), minResources={"cpu": "2"})[0]
+    other = with_spec(gang("later", "1"), minResources={"cpu": "2"})[0]
+
+    screen = flat(ask_about(tmp_path, cluster(*old(), other, urgent), "preempt").out)
+
+    assert screen.startswith("No: Volcano would evict nothing for PodGroup ml/new")
+    assert "PodGroup ml/later waits too" in screen

@@ -23,7 +23,7 @@ from kschedx.answers.preemption.gang_aftermath import Evictions
 from kschedx.answers.preemption.question import PreemptQuestion, assumed_priority
 from kschedx.answers.question.setup import Setup
 from kschedx.base.record import Record, asdict, replace
-from kschedx.base.words import join_names
+from kschedx.base.words import inflect, join_few_names, join_names
 from kschedx.diagnosis.gang_evictions import OTHERS_COME_FIRST, deciding_tier_row
 from kschedx.diagnosis.gangs import GroupExplanation, GroupState, explain_group
 from kschedx.model.api.node import Node
@@ -35,6 +35,7 @@ from kschedx.model.cluster.scheduling.pod_groups import (
     group_key,
     group_name,
     new_group,
+    unread_kinds,
     with_created_pods,
     with_group,
 )
@@ -43,7 +44,7 @@ from kschedx.model.cluster.wording.references import PodReference
 from kschedx.model.snapshot.snapshot import Snapshot, key_of
 from kschedx.output.reports.gang_preemption import GangPreemption, GangResult
 from kschedx.output.reports.preempt import PreemptReport
-from kschedx.output.reports.settled import Settled
+from kschedx.output.reports.settled import Settled, ignore_unfinished
 from kschedx.output.reports.victims import EvictedPod
 from kschedx.replay.engine.causes.queues import GroupMissing
 from kschedx.rows.row import Label, Row, in_label_order
@@ -139,6 +140,40 @@ def preempt_for_gang(
         session, explanation, shows_all=question.all_fixes, only=only, asks_for_evictions=True
     )
     return build(fixes=None if only and not (fixes and fixes.items) else fixes)
+
+
+def preempt_for_first_gang(
+    snapshot: Snapshot, question: PreemptQuestion, setup: Setup
+) -> PreemptReport | None:
+    """Return the report on the first gang that is not enqueued; None if there is none.
+
+    Volcano's controller creates the pods of a Job only once its gang is enqueued.
+    """
+    if unread_kinds(snapshot):
+        return None
+    priorities = {name: item.value for name, item in snapshot.all(PriorityClass).items()}
+    groups = [
+        group
+        for group in snapshot.all(PodGroup).values()
+        if group.status.phase in ("", "Pending") and question.namespace in (None, group.namespace)
+    ]
+    if not groups:
+        return None
+    first, *others = sorted(
+        groups,
+        key=lambda group: (
+            -priorities.get(group.spec.priority_class_name, 0),
+            group.metadata.creation_timestamp or "",
+            key_of(group),
+        ),
+    )
+    notes = []
+    if others:
+        names = join_few_names([gang_name(group, snapshot) for group in others])
+        wait = inflect(len(others), "waits", "wait")
+        notes.append(Row(Label.NOTE, f"{names} {wait} too. Name a gang to ask about it"))
+    question = replace(question, on_settled=ignore_unfinished)
+    return preempt_for_gang(first, snapshot, question, setup, notes)
 
 
 def _first_waiting_pod(group: str, cluster: ClusterView) -> Pod | None:

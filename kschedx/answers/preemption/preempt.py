@@ -85,6 +85,11 @@ def _preempt_for_first_pod(
         and not (pod.spec.node_name or pod.terminating)
         and question.namespace in (None, pod.namespace)
     ]
+    if not waiting and may_name_volcano_group(snapshot, None):
+        from kschedx.answers.preemption.gangs import preempt_for_first_gang
+
+        if volcano_report := preempt_for_first_gang(snapshot, question, setup):
+            return volcano_report
     if not waiting:
         return PreemptReport(
             scheduler=setup.scheduler.name,
