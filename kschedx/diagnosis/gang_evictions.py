@@ -61,15 +61,14 @@ def why_no_eviction(
 
 
 def deciding_tier_row(tier: DecidingTier) -> Row:
-    """Return the row on which plugins offer the victims. It is a detail unless it surprises."""
+    """Return the row on which plugins offer the victims."""
     text = f"{_plugins(tier.plugins)} {inflect(len(tier.plugins), 'offers', 'offer')} the victims"
     skipped = [name for name in tier.not_asked if name != "drf"]
     if tier.overruled:
         text += f", as the tier with {join_names(tier.overruled)} offers none"
     elif skipped:
         text += f", so the later tier with {join_names(skipped)} is not asked"
-    is_detail = not (tier.overruled or skipped)
-    return Row(Label.PREEMPTION, text, is_detail=is_detail, is_from_simulation=True)
+    return Row(Label.PREEMPTION, text, is_from_simulation=True)
 
 
 def _plugins(names: Sequence[str]) -> str:
@@ -114,7 +113,7 @@ def _first_obstacle(group: Group, search: VictimSearch, words: _Words) -> NoEvic
 
 def _not_enqueued(group: Group, words: _Words) -> NoEviction:
     """Return the reason for a gang that the enqueue action has not admitted to its queue."""
-    reason = "the gang is not enqueued, and only an enqueued one may evict"
+    reason = "the gang is not enqueued, which it must be to evict"
     code = queues.GroupNotAdmitted.code
     match next(iter(group.not_admitted_causes), None):
         case queues.ClusterOvercommitted():
@@ -128,7 +127,7 @@ def _not_enqueued(group: Group, words: _Words) -> NoEviction:
             why = words.obstacle(cause)
         case _:
             return NoEviction(code, reason, is_obvious=True)
-    row = Row(Label.PREEMPTION, f"not enqueued, because {why}", is_from_simulation=True)
+    row = Row(Label.PREEMPTION, why, is_from_simulation=True)
     return NoEviction(code, reason, (row,))
 
 
@@ -199,7 +198,7 @@ class _Words:
         match cause:
             case evictions.GroupNotStarving():
                 minimum = self.minimum(self._group.key)
-                return f"the gang has {minimum}, and the gang plugin lets no further pod evict"
+                return f"{minimum} is met already, and only a gang below its minimum may evict"
             case queues.QueueNotOpen(queue=queue, state=state):
                 return f"the status.state of queue {queue} is {state or 'not Open'}"
             case (

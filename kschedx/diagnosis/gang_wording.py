@@ -17,6 +17,7 @@ from kschedx.diagnosis.evidence import Evidence
 from kschedx.diagnosis.forecasts.outlook import STAYS, Outlook, waiting_outlook
 from kschedx.diagnosis.rejections.funnel import FunnelStage, RejectionGroup
 from kschedx.diagnosis.rejections.funnel_rows import describe_rejection
+from kschedx.model.api.quantity import CPU
 from kschedx.model.cluster.wording.units import Unit
 from kschedx.replay.engine.causes import queues
 from kschedx.replay.engine.causes.cause import Cause
@@ -79,9 +80,10 @@ def actions_reason(actions: Sequence[str], *, has_requests: bool) -> GangReason 
     return None
 
 
-def no_node_reason(pod: str, evidence: Evidence) -> GangReason:
+def no_node_reason(pod: str, evidence: Evidence, *, is_alone: bool) -> GangReason:
     """Return why one pod of a gang fits no node. `pod` is the name to use for it in the text.
 
+    `is_alone` is whether the gang has its minimum, so that the pod needs no other to start.
     The outlook is never STAYS, because no autoscaler is simulated for a gang.
     """
     # The groups of nodes are ordered by how far they get: the last one passes the most checks.
@@ -127,7 +129,8 @@ def no_node_reason(pod: str, evidence: Evidence) -> GangReason:
     if any(not group.stage.is_permanent for group in other_groups):
         # Other nodes that the pod may use have another main cause, so "no node" may be untrue.
         reason = f"{pod} finds too {'few' if unit.is_gpu else 'little'} free {unit.noun}"
-    until_room = waiting_outlook("the nodes have room for the whole gang")
+    room = f"a node has room for {pod}" if is_alone else "the nodes have room for the whole gang"
+    until_room = waiting_outlook(room)
     return GangReason(reason, rows, None if is_too_small(node) else until_room)
 
 
@@ -219,6 +222,8 @@ def _member_reason(cause: Cause, pod: str) -> GangReason:
 
 def _unit_of(shortage: queues.QueueShortage) -> Unit:
     """Return the unit, such as Gi, in which all amounts of the shortage are shown."""
+    if shortage.resource == CPU:  # Whole cores stay cores, although shares are often fractions.
+        return Unit.of(CPU, shortage.asked, ())
     return Unit.of(shortage.resource, shortage.asked, (shortage.taken, shortage.limit))
 
 

@@ -531,7 +531,8 @@ def _member_obstacle(
             attempt = Attempt(view, "", node_count=len(cluster.nodes), traces=member.traces)
             evidence = Evidence(attempt, cluster)
             if evidence.funnel.remaining_groups:
-                return no_node_reason(name, evidence)
+                is_alone = group.placed_count >= group.min_member
+                return no_node_reason(name, evidence, is_alone=is_alone)
         for cause in member.causes:
             if not isinstance(cause, SYMPTOM_CAUSES):
                 return gang_reason_of(cause, name, group.placed_count)

@@ -165,7 +165,7 @@ FORBIDDEN: Final[dict[str, tuple[list[Object], str, str]]] = {
     "beyond the minimum": (
         [*gang("old", "3", on="n1", least=0), *new(on="n1"), new("1", "1")[2]],
         "group-not-starving",
-        "the gang has its minMember of 1",
+        "its minMember of 1 is met already",
     ),
     "pods of another scheduler": (
         [*old(schedulerName="default-scheduler")[1:], *new()],
@@ -371,7 +371,7 @@ def test_an_assumed_priority_is_that_of_the_pod_group(
         ([*old(), *new()], "Yes", 1),
         ([settings("enqueue, allocate, gangpreempt"), *old(), *new()], "Not known", 1),
         ([settings(second="{name: pdb}"), *old(), *new()], "Perhaps", 1),
-        ([settings("enqueue, preempt"), *old(), *new()], "No: Volcano would preempt 1 pod", 1),
+        ([settings("enqueue, preempt"), *old(), *new()], "No: PodGroup ml/new would not start", 1),
         ([settings("enqueue, preempt, allocate"), *new()], "No: Volcano would evict nothing", 1),
     ],
 )
@@ -460,3 +460,21 @@ def test_without_a_target_a_gang_that_has_no_pods_yet_is_answered(tmp_path: Path
 
     assert screen.startswith("No: Volcano would evict nothing for PodGroup ml/new")
     assert "PodGroup ml/later waits too" in screen
+
+
+def test_a_gang_that_is_not_enqueued_is_told_so_once_and_in_cores(tmp_path: Path) -> None:
+    objects = cluster(*old(), *with_spec(new(), minResources={"cpu": "2"}))
+
+    answer = ask_about(tmp_path, objects, "preempt", "pg/new", "--no-fixes", "-v")
+
+    assert flat(answer.out).count("not enqueued") == 1
+    assert "2 cpu for the gang" in answer.out
+    assert "replayed: Volcano" in answer.err
+
+
+def test_a_pod_beyond_the_minimum_does_not_wait_for_its_gang(tmp_path: Path) -> None:
+    objects = [settings(second="{name: predicates}"), *old(), *new(least=0)]
+
+    report = report_on(tmp_path, objects, "--no-fixes")
+
+    assert report["outlook"] == ["It waits until a node has room for the pod."]

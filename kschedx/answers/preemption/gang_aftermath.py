@@ -116,6 +116,8 @@ class Evictions(Record, dict=True):
             remaining = sum(member.status in COUNTED_STATUSES for member in group.members)
             if action:
                 words = f"{words}; its job restarts" if action == RESTART_JOB else "its job ends"
+            elif group.key in broken and aftermath is Aftermath.MOVES:
+                words += "; its gang is too small until then"
             elif group.key in broken:
                 words += "; breaks its gang"
             elif remaining >= group.min_member > 0:

@@ -46,7 +46,7 @@ from kschedx.output.reports.gang_preemption import GangPreemption, GangResult
 from kschedx.output.reports.preempt import PreemptReport
 from kschedx.output.reports.settled import Settled, ignore_unfinished
 from kschedx.output.reports.victims import EvictedPod
-from kschedx.replay.engine.causes.queues import GroupMissing
+from kschedx.replay.engine.causes.queues import GroupMissing, GroupNotAdmitted
 from kschedx.rows.row import Label, Row, in_label_order
 from kschedx.rows.victim_table import VictimTable
 
@@ -270,7 +270,10 @@ def _findings(subject: str, explanation: GroupExplanation, session: BatchSession
         gang = replace(gang, result=GangResult.NOT_CHECKED, reason=reason)
     elif (forbidden := explanation.no_eviction) is not None:
         gang = replace(gang, reason=forbidden.reason, reason_code=forbidden.code)
-        rows += Row(Label.WHY, f"it waits because {explanation.reason}"), *forbidden.rows
+        # The rows on a gang that is not enqueued say why it waits.
+        if not (forbidden.code == GroupNotAdmitted.code and forbidden.rows):
+            rows += (Row(Label.WHY, f"it waits because {explanation.reason}"),)
+        rows += forbidden.rows
     elif explanation.state.is_problem:
         gang = replace(gang, reason=explanation.reason)
     outlook = explanation.outlook

@@ -32,6 +32,7 @@ from kschedx.cli.sources.required_input import (
     with_required_kinds,
     with_required_nodes,
 )
+from kschedx.replay.engine.scheduler import Ability
 
 if TYPE_CHECKING:
     from kschedx.answers.question.setup import Setup
@@ -511,7 +512,10 @@ def _print_details(snapshot: Snapshot, setup: Setup) -> None:
     if snapshot.unreadable_kinds:
         unreadable_kinds = ", ".join(sorted(snapshot.unreadable_kinds))
         print(f"not read: {printable(unreadable_kinds)}", file=sys.stderr)  # noqa: T201
-    print(f"replayed: {setup.scheduler.name}", file=sys.stderr)  # noqa: T201
+    replayed = setup.scheduler.name
+    if "PodGroup" in counts and (batch := setup.scheduler_with(Ability.BATCH)).name != replayed:
+        replayed = f"{batch.name} for its gangs, and {replayed} for other pods"
+    print(f"replayed: {replayed}", file=sys.stderr)  # noqa: T201
 
 
 def parse_feature_gates(texts: Sequence[str]) -> dict[str, bool]:

@@ -80,7 +80,7 @@ class GangPreemption(Record):
         """Return the opening answer. `assumption` is words such as "with class x", or ""."""
         assumed = f", {assumption}" if assumption else ""
         subject = self.subject
-        evicts = f"Volcano would {join_names(self.actions)} {format_count(victim_count, 'pod')}"
+        evicts = f"Volcano would evict {format_count(victim_count, 'pod')}"
         if self.is_refused:
             return f"Probably not: in the replay, {evicts} for {subject}, but the real one has not."
         match self.result:
@@ -99,11 +99,11 @@ class GangPreemption(Record):
                 return f"{answer}{assumed}: {nothing}, as {self.reason}."
             case GangResult.EVICTS_IN_VAIN:
                 answer = "Probably not" if self.is_in_doubt else "No"
-                return f"{answer}{assumed}: {evicts} for {subject}, but then {self.reason}."
+                in_vain = f"{evicts} for it, but then {self.reason}"
+                return f"{answer}{assumed}: {subject} would not start. {in_vain}."
         answer = "Perhaps" if self.is_in_doubt else "Yes"
         action = f"{inflect(len(self.actions), 'action', 'actions')} {join_names(self.actions)}"
-        evicts = f"Volcano would evict {format_count(victim_count, 'pod')} by its {action}"
-        return f"{answer}{assumed}: {evicts}, and {self._progress}.{self._harm}"
+        return f"{answer}{assumed}: {evicts} by its {action}, and {self._progress}.{self._harm}"
 
     @property
     def _progress(self) -> str:
