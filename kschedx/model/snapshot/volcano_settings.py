@@ -9,7 +9,7 @@ from collections.abc import Iterator, Mapping
 from typing import Any, Final
 
 from kschedx.base.errors import KschedxError
-from kschedx.base.similar import closest_names
+from kschedx.base.similar import likely_intended_name
 from kschedx.model.api.meta import StringMap
 from kschedx.model.api.volcano import ACTIONS, PLUGINS
 from kschedx.model.snapshot.config_maps import yaml_values
@@ -71,7 +71,7 @@ def _known_actions(value: Any) -> Iterator[str]:
     """
     names = value.split(",") if isinstance(value, str) else ()
     for name in map(str.strip, names):
-        if name in ACTIONS or closest_names(name, ACTIONS, 1):
+        if name in ACTIONS or likely_intended_name(name, ACTIONS):
             yield name
 
 
