@@ -216,15 +216,20 @@ class GroupExplanation(Record):
             creates = "has yet to create the pods" if self.stalled_rows else "creates the pods next"
             return f"its job {creates}"
         if self.state is GroupState.MAKES_ROOM:
-            if self.terminating_pods:
-                return "the pods in its way are still terminating"
-            pods = f"{format_count(len(self.evicted), 'pod')} for it" if self.evicted else "others"
-            if self.in_vain_reason:
-                return f"Volcano would evict {pods}, but then {self.in_vain_reason}"
-            return f"Volcano {'has yet to' if self.stalled_rows else 'would first'} evict {pods}"
+            return self._room_reason
         if self._is_behind_other_groups:
             return f"{join_few_names(self.ahead)} {inflect(len(self.ahead), 'comes', 'come')} first"
         return f"only {self.placed_count} of the {self.min_member} pods that it needs would start"
+
+    @property
+    def _room_reason(self) -> str:
+        """The `reason` of a group that waits for other pods to be evicted or to terminate."""
+        if self.terminating_pods:
+            return "the pods in its way are still terminating"
+        pods = f"{format_count(len(self.evicted), 'pod')} for it" if self.evicted else "others"
+        if self.in_vain_reason:
+            return f"Volcano would evict {pods}, but then {self.in_vain_reason}"
+        return f"Volcano {'has yet to' if self.stalled_rows else 'would first'} evict {pods}"
 
     @property
     def is_admission_unknown(self) -> bool:
