@@ -80,7 +80,7 @@ def actions_reason(actions: Sequence[str], *, has_requests: bool) -> GangReason 
     return None
 
 
-def no_node_reason(pod: str, evidence: Evidence, *, is_alone: bool) -> GangReason:
+def no_node_reason(pod: str, evidence: Evidence, *, is_alone: bool = False) -> GangReason:
     """Return why one pod of a gang fits no node. `pod` is the name to use for it in the text.
 
     `is_alone` is whether the gang has its minimum, so that the pod needs no other to start.

@@ -253,8 +253,8 @@ def _findings(subject: str, explanation: GroupExplanation, session: BatchSession
         paragraphs=tuple(explanation.paragraphs()),
     )
     if explanation.is_admission_unknown:
-        features = join_names(explanation.may_not_admit)
-        reason = f"{subject} may evict only once it is enqueued, and that depends on {features}"
+        unknown = join_names(explanation.may_not_admit)
+        reason = f"{subject} may evict only once it is enqueued, and that depends on {unknown}"
         gang = replace(gang, result=GangResult.NOT_CHECKED, reason=reason)
         return _Findings(gang=gang, rows=explanation.stalled_rows, not_checked=True)
     if explanation.evicted:
