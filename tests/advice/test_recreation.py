@@ -253,14 +253,14 @@ def test_old_class_annotation_is_removed_from_the_claim_template():
 
 @pytest.mark.parametrize(
     ("rolling", "current_replicas", "is_needed"),
-    [({}, 3, True), ({}, 2, False), ({"rollingUpdate": {"partition": 0}}, 3, False)],
+    [({}, 3, True), ({}, 0, True), ({}, 2, False), ({"rollingUpdate": {"partition": 0}}, 3, False)],
 )
 def test_partition_is_set_before_a_deletion_if_the_old_revision_may_come_back(
     rolling, current_replicas, is_needed
 ):
     strategy = {"updateStrategy": {"type": "RollingUpdate", **rolling}}
     db = stateful_set("db", "700m", "n1", "n1", "", workload_spec=strategy)
-    db[0]["status"]["currentReplicas"] = current_replicas
+    db[0]["status"] |= {"replicas": 3, "currentReplicas": current_replicas}
     if current_replicas == 2:
         db[0]["status"]["updateRevision"] = "db-new"
         db[-1]["metadata"]["labels"]["controller-revision-hash"] = "db-new"

@@ -141,7 +141,10 @@ class StatefulSet(Scalable, Rollable, frozen=True, kw_only=True):
         status = self.status
         if not status.current_revision:
             return True  # the input does not show which pods are old
-        is_counted = ordinal < self.first_ordinal + status.current_replicas
+        # Without a rollout every pod is current, even if an abridged status does not say so.
+        is_settled = status.current_revision == status.update_revision
+        current_count = max(status.current_replicas, status.replicas if is_settled else 0)
+        is_counted = ordinal < self.first_ordinal + current_count
         return is_counted and wanted_revision != status.current_revision
 
     def max_unavailable_of(self, pods: int) -> int:
