@@ -81,6 +81,15 @@ def rollout_without_room_for_all():
     why([*nodes, web, old_set, *old_pods, new_set, waiting], "deploy/web")
 
 
+def taint_that_keeps_out_the_provisioner_too():
+    disk = {"provisioner": "rancher.io/local-path", "volumeBindingMode": "WaitForFirstConsumer"}
+    disk |= {"apiVersion": "storage.k8s.io/v1", "kind": "StorageClass", "metadata": {"name": "d"}}
+    claim = namespaced("PersistentVolumeClaim", "data", "v1", spec={"storageClassName": "d"})
+    user = pod("p", "1", volumes=[{"name": "v", "persistentVolumeClaim": {"claimName": "data"}}])
+    provisioner = deployment("local-path-provisioner", "1", "")
+    why([tainted_node("n1", "team"), *provisioner, disk, claim, user], "p")
+
+
 def bare_pod_older_than_its_quota():
     why([node("n1", "2"), quota({"limits.memory": "40Gi"}), pod("p", "2200m")], "p")
 
@@ -216,7 +225,7 @@ CASES = {
     "does-not-help": Case(recorded("cases/a07-topology-key-that-no-node-has"), "add-node"),
     "answers-the-verdict": Case(change("database-before-tools"), "restart-elsewhere"),
     "another-pod-waits": Case(rollout_without_room_for_all, "set-strategy", DETAILS),
-    "whole": Case(cell("try", "lower-quota.cronjob"), "lower-request"),
+    "whole": Case(taint_that_keeps_out_the_provisioner_too, "add-toleration"),
     "not-provable": Case(pasted("cordoned-1.34.txt"), "label-node", WARNINGS),
     "refused-anew": Case(bare_pod_older_than_its_quota, "lower-request"),
     "fails-as-printed": Case(
