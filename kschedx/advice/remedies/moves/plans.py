@@ -88,6 +88,8 @@ class MoveSolver(Record):
         first_outcome = None
         for pods_to_place, new_nodes in self._searches_to_run(pods, pinned_node):
             plan = self._search(pods_to_place, new_nodes, outcomes)
+            if plan is None:
+                break
             first_outcome = first_outcome or plan.outcome
             if not plan.moves:
                 continue
@@ -140,8 +142,11 @@ class MoveSolver(Record):
 
     def _search(
         self, pods: Sequence[PodView], new_nodes: Edits, outcomes: OutcomeSimulator | None
-    ) -> MovePlan:
-        """Add the new nodes, if any, and search for the moves that make room for `pods`."""
+    ) -> MovePlan | None:
+        """Add the new nodes, if any, and search for the moves that make room for `pods`.
+
+        Return None if the pod fits a new node itself, so that any move would be needless.
+        """
         _, cluster = apply_all(new_nodes, self.attempt.pod.pod, self.cluster)
         if new_nodes:
             # A new node joins before the moves, so the pods that already wait take its room first.
@@ -151,6 +156,8 @@ class MoveSolver(Record):
                     cluster = self.scheduler.bind(other, cluster, node)
             if outcomes:
                 cluster = _with_later_pods(cluster, self.cluster.nodes, outcomes.control_plane)
+            if find_fitting_node(pods[0], cluster, self.scheduler):
+                return None
         pods_in_the_way = indirect_blockers(self.attempt, self.cluster)
         return MoveSearch(pods, cluster, self.scheduler, self.may_move, pods_in_the_way).best_plan()
 
