@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.cases.test_volcano_preempt import (
+from tests.cases.gang_clusters import (
     BREAKS_GANGS,
     cluster,
     old,

@@ -6,15 +6,24 @@ from typing import Any, Final
 
 import pytest
 
+from tests.cases.gang_clusters import (
+    BREAKS_GANGS,
+    GANG_OFF,
+    annotated,
+    cluster,
+    new,
+    old,
+    owned,
+    priority_class,
+    settings,
+    with_spec,
+)
 from tests.form import form_faults
 from tests.output.render.schemas import checked
 from tests.questions import ask, ask_about
 from tests.replay.schedulers.volcano.objects import Object, gang, node, queue
 from tests.screens import flat
 
-ALL_ACTIONS: Final = "enqueue, allocate, preempt, reclaim, backfill"
-GANG_OFF: Final = "{name: gang, enablePreemptable: false, enableReclaimable: false}"
-REPLICA_SET: Final = {"apiVersion": "apps/v1", "kind": "ReplicaSet"}
 AVOIDS_OLD: Final = {
     "podAntiAffinity": {
         "requiredDuringSchedulingIgnoredDuringExecution": [
@@ -25,57 +34,6 @@ AVOIDS_OLD: Final = {
         ]
     }
 }
-
-
-def settings(
-    actions: str = ALL_ACTIONS,
-    first: str = "{name: priority}, {name: gang}, {name: conformance}",
-    second: str = "{name: overcommit}, {name: predicates}, {name: proportion}",
-) -> Object:
-    text = f'actions: "{actions}"\ntiers: [{{plugins: [{first}]}}, {{plugins: [{second}]}}]'
-    metadata = {"name": "volcano-scheduler-configmap", "namespace": "volcano-system"}
-    data = {"volcano-scheduler.conf": text}
-    return {"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata, "data": data}
-
-
-def priority_class(name: str, value: int, **fields: Any) -> Object:
-    kind = {"apiVersion": "scheduling.k8s.io/v1", "kind": "PriorityClass"}
-    return {**kind, "metadata": {"name": name}, "value": value, **fields}
-
-
-def with_spec(objects: list[Object], **spec: Any) -> list[Object]:
-    """Return a gang whose PodGroup has these further fields."""
-    objects[0]["spec"] |= spec
-    return objects
-
-
-def annotated(objects: list[Object], **annotations: str) -> list[Object]:
-    for pod in objects[1:]:
-        pod["metadata"]["annotations"] = pod["metadata"]["annotations"] | annotations
-    return objects
-
-
-def owned(objects: list[Object], owner: Object = REPLICA_SET) -> list[Object]:
-    for pod in objects[1:]:
-        reference = {**owner, "name": "old", "uid": "owner", "controller": True}
-        pod["metadata"]["ownerReferences"] = [reference]
-    return objects
-
-
-def old(least: int = 1, **fields: Any) -> list[Object]:
-    """Return a gang of four pods that fills the node."""
-    return gang("old", "1", "1", "1", "1", on="n1", least=least, **fields)
-
-
-def new(*cpu: str, **fields: Any) -> list[Object]:
-    """Return the gang that waits. It has a high priority."""
-    return with_spec(gang("new", *(cpu or ("1",)), **fields), priorityClassName="high")
-
-
-def cluster(*objects: Object) -> list[Object]:
-    """Return the objects, with a node, two queues and settings unless they have their own."""
-    defaults = node("n1"), queue("q"), queue("other"), priority_class("high", 100), settings()
-    return list({(o["kind"], o["metadata"]["name"]): o for o in (*defaults, *objects)}.values())
 
 
 def report_on(folder: Path, objects: list[Object], *arguments: str) -> dict[str, Any]:
@@ -236,7 +194,6 @@ def test_no_fix_enables_an_action_that_would_evict_nothing(tmp_path: Path) -> No
     assert [step["code"] for fix in fixes for step in fix["steps"]] == ["add-node"]
 
 
-BREAKS_GANGS: Final = settings(first=f"{{name: priority}}, {GANG_OFF}")
 OPERATOR: Final = {"apiVersion": "kubeflow.org/v2beta1", "kind": "MPIJob"}
 PINNED: Final = {"kubernetes.io/hostname": "n1"}
 
