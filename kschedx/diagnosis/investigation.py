@@ -213,15 +213,15 @@ class Investigation(TracedDiagnosis):
     def headline_clauses(self) -> tuple[Statement, ...]:
         """The one or two facts of the headline: the cause, and a lead or the second obstacle."""
         autoscaler_clause = self.diagnosis.autoscaler_clause(self.evidence)
+        lead = self._headline_lead
+        cause, further = self.cause, autoscaler_clause or self._later_obstacle_clause
+        if further and not (autoscaler_clause or lead):
+            from kschedx.diagnosis.obstacles.wording import decisive_first
+
+            cause, further = decisive_first(cause, further, self.obstacles)
         is_declared = self._is_lead_declared
         nodes_differ = len(self.evidence.remaining_groups) > 1
-        return headline(
-            self.cause,
-            self._headline_lead,
-            autoscaler_clause or self._later_obstacle_clause,
-            is_declared=is_declared,
-            nodes_differ=nodes_differ,
-        )
+        return headline(cause, lead, further, is_declared=is_declared, nodes_differ=nodes_differ)
 
     @property
     def _headline_lead(self) -> Lead | None:

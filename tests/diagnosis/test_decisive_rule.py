@@ -58,3 +58,21 @@ def test_taint_on_every_node_is_named_and_not_one_that_comes_first_on_some(tmp_p
     first_sentence = text.partition(". ")[0]
     assert "everywhere" in first_sentence
     assert "taint here" not in first_sentence
+
+
+@pytest.mark.parametrize(
+    ("other_type", "opening"),
+    [("m5", "its anti-affinity to app=db"), ("c5", "the only node that it selects has the taint")],
+)
+def test_anti_affinity_on_every_node_comes_before_a_selector_with_a_taint(
+    tmp_path, other_type, opening
+):
+    selected = tainted_node("n1", "team")
+    selected["metadata"]["labels"] |= {TYPE: "m5", "pool": "a"}
+    others = node("n2", labels={TYPE: "m5"}), node("n3", labels={TYPE: other_type})
+    web = deployment("web", "100m", "", affinity=apart_from("db", TYPE), nodeSelector={"pool": "a"})
+
+    text = answer(tmp_path, [selected, *others, *deployment("db", "100m", "n2"), *web])
+
+    assert f"1 Pending pod: {opening}" in text
+    assert "taint team" in text.partition(". ")[0]

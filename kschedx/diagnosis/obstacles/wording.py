@@ -12,9 +12,11 @@ from kschedx.diagnosis.obstacles.obstacle import (
     PodObstacle,
     PodStage,
 )
+from kschedx.diagnosis.rejections.funnel import is_sole_obstacle
 from kschedx.diagnosis.rejections.funnel_rows import describe_obstacle
 from kschedx.model.api.quantity import PODS
 from kschedx.model.cluster.admission.pod_creation import ResourceRefusal, SecurityRefusal
+from kschedx.model.cluster.wording.statements import Statement
 from kschedx.replay.engine.causes.room import InsufficientResource, exceeds_node
 from kschedx.rows.row import Label, Row
 
@@ -34,6 +36,22 @@ def second_obstacle_clause(obstacles: Sequence[FoundObstacle]) -> str:
         return clause
     is_short = len(second.cause.split()) <= _MAX_CLAUSE_WORDS
     return second.cause if is_short else "it would find no node even then"
+
+
+def decisive_first(
+    cause: Statement, clause: str, obstacles: Sequence[FoundObstacle]
+) -> tuple[Statement, str]:
+    """Return the `cause` and the `clause` on the second obstacle in the order for a sentence.
+
+    The second comes first if its rule excludes every node by itself, while the labels and taints
+    of the first only do so together.
+    """
+    first, second = (obstacle.hindrance.evidence for obstacle in obstacles[:2])
+    if not (first and second and all(group.stage.is_permanent for group in first.funnel.groups)):
+        return cause, clause
+    if is_sole_obstacle(second.funnel, first.attempt):
+        return Statement(obstacles[1].cause, is_from_simulation=True), cause.text
+    return cause, clause
 
 
 def _short_clause(evidence: Evidence) -> str:

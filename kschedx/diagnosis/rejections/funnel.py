@@ -434,6 +434,20 @@ def _decisive_causes(
     return decisive
 
 
+def is_sole_obstacle(later: Funnel, attempt: Attempt) -> bool:
+    """Return whether one rule about other pods, and no other, excludes every node in `attempt`.
+
+    That rule has to be the cause in `later`, a funnel without the obstacles that are checked first.
+    """
+    groups = later.remaining_groups
+    if len(groups) != 1 or groups[0].stage is not FunnelStage.NEIGHBOURS:
+        return False
+    if attempt.prefilter_node_names is not None:
+        return False  # the pod is pinned, and the other nodes have no results
+    causes = [group.first_trace.causes for group in attempt.grouped_traces.alike]
+    return _rules_on_all(causes) == {_rule_of(groups[0].cause)}
+
+
 def _outlasts_recovery(cause: Cause) -> bool:
     """Return whether a cause is about other pods or capacity, which an uncordon does not change."""
     return FunnelStage.STATE < stage_of(cause) < FunnelStage.UNKNOWN
