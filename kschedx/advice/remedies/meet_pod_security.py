@@ -107,8 +107,7 @@ def _edits_for_refusal(
     """Yield the edit that adds the missing fields, or one that lowers the namespace's level."""
     if not isinstance(refusal, SecurityRefusal):
         return
-    only_lacks_fields = all(rule.is_required for rule in refusal.violated_rules)
-    if only_lacks_fields:
+    if refusal.only_lacks_fields:
         # A Windows pod must not set these fields, and a seccomp annotation must agree with them.
         if refusal.traits.isdisjoint({("windows", ""), ("own-seccomp", "")}):
             missing = tuple(rule.code for rule in refusal.violated_rules)

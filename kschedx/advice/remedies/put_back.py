@@ -31,6 +31,7 @@ from kschedx.model.api.pod import Container, Pod, PodSpec, PodTemplate
 from kschedx.model.api.quantity import scheduler_amount
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.api.workloads.workload import Workload
+from kschedx.model.cluster.admission.pod_creation import SecurityRefusal
 from kschedx.model.cluster.mutations.mutation import containers_of
 from kschedx.model.cluster.workloads.operators import init_containers_following, operator_of_pod
 from kschedx.model.ecosystem.schedulers import DEFAULT_NAME as DEFAULT_SCHEDULER
@@ -104,7 +105,9 @@ def put_culprits_back(investigation: Investigation) -> PutPartsBack | None:
     if edit is None or len(obstacles) > 1:
         return edit
     if isinstance(investigation.diagnosis, PodSecurityViolated):
-        return edit
+        refusal = investigation.diagnosis.refusal(investigation.evidence)
+        if not (isinstance(refusal, SecurityRefusal) and refusal.only_lacks_fields):
+            return edit
     is_of_volumes = all(part.volume for part in edit.parts)
     return edit if is_of_volumes and not isinstance(edit.change.workload, Rollable) else None
 

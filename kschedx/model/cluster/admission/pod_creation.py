@@ -169,6 +169,11 @@ class SecurityRefusal(CreationRefusal, kw_only=True):
     accepting_level: Hidden[str]
     """The strictest level that would accept the pod: "baseline" or "privileged"."""
 
+    @property
+    def only_lacks_fields(self) -> bool:
+        """Whether the pod has nothing that is forbidden, and only omits required fields."""
+        return all(rule.is_required for rule in self.violated_rules)
+
 
 def creation_refusals(pod: Pod, admission: Admission, source: Object) -> Iterator[CreationRefusal]:
     """Yield the reasons, other than quotas, why the API server would reject a new pod.
