@@ -57,10 +57,11 @@ def group_pods(
     builders = {members[0].pod.key: _builder_for(members, replays.snapshot) for members in groups}
     explanations = sorted((build() for build in builders.values()), key=_worst_first)
     notes = list(dict.fromkeys(_sampling_notes(member.outline for member in pods)))
-    # If only some namespaces were read, the last line of the answer says what is forbidden.
     snapshot = replays.snapshot
-    if pods and Node.__name__ in snapshot.unreadable_kinds and not snapshot.only_namespaces:
-        notes.insert(0, Row(Label.UNSURE, _MISSING_RIGHTS_NOTE))
+    if pods and Node.__name__ in snapshot.unreadable_kinds:
+        # If only some namespaces were read, the last line of a screen says that. JSON has none.
+        is_detail = bool(snapshot.only_namespaces)
+        notes.insert(0, Row(Label.UNSURE, _MISSING_RIGHTS_NOTE, is_detail=is_detail))
     return PodGroups(
         tuple(explanations),
         tuple(notes),

@@ -31,7 +31,7 @@ def test_only_a_near_miss_of_a_well_known_scheduler_is_a_typo(name: str, meant: 
     ("report", "said", "unsaid"),
     [
         ("envoy-host-ports-taken", "other host ports, such as 8080 and 8443", "Also "),
-        ("deprecated-nfs-provisioner", "Check that the provisioner cluster.local/", "not running"),
+        ("deprecated-nfs-provisioner", "Read the log of pod default/nfs-client-", "not running"),
         ("shared-device-slot-taken", "offers none of its 1", "Repair"),
         ("shared-device-slot-taken", "--field-selector=spec.nodeName=edge1", "is unhealthy"),
         (
