@@ -106,7 +106,8 @@ def saved(tmp_path_factory: pytest.TempPathFactory) -> Callable[..., str]:
     def take(state: str, *options: str) -> str:
         file = tmp_path_factory.mktemp("saved") / "snapshot.json"
         answer = ask("snapshot", str(file), *options)
-        assert (answer.code, answer.err.count("note:")) == (0, "-n" in options)
+        assert (answer.code, answer.err.count("note:")) == (0, 0)
+        assert ("other namespaces were not read" in answer.out) == ("-n" in options)
         assert SECRET not in file.read_text()
         return str(file)
 
@@ -117,7 +118,8 @@ def same_answer(question: str, file: str, *options: str) -> tuple[Found, str]:
     """Return what is found live and its screen, after comparing it with the snapshot's."""
     words = ("why", *question.split(), "--no-fixes")
     live, screen = ask(*words, "-o", "json", *options), ask(*words, *options).out
-    assert (live.code, live.err.count("note:")) == (0, any("=in-" in option for option in options))
+    assert (live.code, live.err.count("note:")) == (0, 0)
+    assert ("only namespace" in flat(screen)) == any("=in-" in option for option in options)
     assert SECRET not in live.out + screen
     assert found_in(ask(*words, "-o", "json", "-f", file).out) == found_in(live.out)
     return found_in(live.out), flat(screen)
