@@ -348,7 +348,8 @@ def _check_without_fix(analysis: RolloutAnalysis, fixes: ChangeFixes) -> tuple[R
     if stuck and is_held_by_finalizer(analysis.worst_run.world, stuck):
         finalizer = stuck.pod.blocking_finalizers[0]
         look_for = f"the controller that removes {finalizer}, and whether it runs"
-        return fixes.with_check_if_empty(checks.get("pods", "-A", look_for=look_for)).check
+        all_pods = checks.get("pods", checks.ALL_NAMESPACES_FLAG, look_for=look_for)
+        return fixes.with_check_if_empty(all_pods).check
     get_arguments = ("pods", "-n", analysis.worst_run.item.namespace, "-o", "wide")
     check = checks.get(
         *get_arguments, look_for="the nodes of the old pods, and any that is not Ready"
