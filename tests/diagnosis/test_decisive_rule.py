@@ -57,7 +57,7 @@ def test_taint_on_every_node_is_named_and_not_one_that_comes_first_on_some(tmp_p
 
     first_sentence = text.partition(". ")[0]
     assert "everywhere" in first_sentence
-    assert "taint here" not in first_sentence
+    assert "here" not in first_sentence.split()
 
 
 @pytest.mark.parametrize(

@@ -24,7 +24,6 @@ from kschedx.advice.trials.remedy_search import Proposal, RemedySearch
 from kschedx.advice.trials.search import ProposedEdits
 from kschedx.base.record import replace
 from kschedx.base.words import join_all
-from kschedx.diagnosis.diagnoses.workloads.refusals import PodSecurityViolated
 from kschedx.diagnosis.obstacles.obstacle import PodObstacle
 from kschedx.model.api.change import as_revision
 from kschedx.model.api.pod import Container, Pod, PodSpec, PodTemplate
@@ -104,10 +103,8 @@ def put_culprits_back(investigation: Investigation) -> PutPartsBack | None:
     edit = _put_back(obstacles, investigation)
     if edit is None or len(obstacles) > 1:
         return edit
-    if isinstance(investigation.diagnosis, PodSecurityViolated):
-        refusal = investigation.diagnosis.refusal(investigation.evidence)
-        if not (isinstance(refusal, SecurityRefusal) and refusal.only_lacks_fields):
-            return edit
+    if _has_forbidden_setting(investigation):
+        return edit
     is_of_volumes = all(part.volume for part in edit.parts)
     return edit if is_of_volumes and not isinstance(edit.change.workload, Rollable) else None
 
@@ -120,6 +117,19 @@ def put_later_culprits_back(investigation: Investigation) -> PutPartsBack | None
         if obstacles and not obstacles[0].blamed_template_parts
         else None
     )
+
+
+def _has_forbidden_setting(investigation: Investigation) -> bool:
+    """Return whether Pod Security refuses the pods for more than missing fields."""
+    if investigation.evidence.subject is None:
+        return False
+    # An answer about a pod that exists needs none of the diagnoses of workloads.
+    from kschedx.diagnosis.diagnoses.workloads.refusals import PodSecurityViolated
+
+    if not isinstance(investigation.diagnosis, PodSecurityViolated):
+        return False
+    refusal = investigation.diagnosis.refusal(investigation.evidence)
+    return not (isinstance(refusal, SecurityRefusal) and refusal.only_lacks_fields)
 
 
 def _put_back(

@@ -32,7 +32,6 @@ from kschedx.cli.sources.required_input import (
     with_required_kinds,
     with_required_nodes,
 )
-from kschedx.replay.engine.scheduler import Ability
 
 if TYPE_CHECKING:
     from kschedx.answers.question.setup import Setup
@@ -512,6 +511,8 @@ def _print_details(snapshot: Snapshot, setup: Setup) -> None:
     if snapshot.unreadable_kinds:
         unreadable_kinds = ", ".join(sorted(snapshot.unreadable_kinds))
         print(f"not read: {printable(unreadable_kinds)}", file=sys.stderr)  # noqa: T201
+    from kschedx.replay.engine.scheduler import Ability  # --help must not load the replay
+
     replayed = setup.scheduler.name
     if "PodGroup" in counts and (batch := setup.scheduler_with(Ability.BATCH)).name != replayed:
         replayed = f"{batch.name} for its gangs, and {replayed} for other pods"
