@@ -96,6 +96,8 @@ def _only_swaps_pods(candidate: Fix, problem: Problem) -> bool:
     outcome = candidate.outcome
     if outcome is None or not candidate.is_partial or candidate.remedy_kind in _FIRST_STEPS:
         return False
+    if candidate.remedy_kind is RemedyKind.WAIT:  # that happens whether or not it is chosen
+        return False
     is_asked_for = candidate.edits == (problem.asked_priority,)
     return outcome.best_case.only_swaps_pods and not is_asked_for
 
