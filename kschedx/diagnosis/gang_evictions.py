@@ -62,7 +62,12 @@ def why_no_eviction(
 
 def deciding_tier_row(tier: DecidingTier) -> Row:
     """Return the row on which plugins offer the victims."""
-    text = f"{_plugins(tier.plugins)} {inflect(len(tier.plugins), 'offers', 'offer')} the victims"
+    offers = f"{_plugins(tier.plugins)} {inflect(len(tier.plugins), 'offers', 'offer')}"
+    if tier.for_further_pods:
+        others = _plugins(tier.for_further_pods)
+        text = f"{offers} only some of the victims, and {others} in another tier the rest"
+        return Row(Label.PREEMPTION, text, is_from_simulation=True)
+    text = f"{offers} the victims"
     skipped = [name for name in tier.not_asked if name != "drf"]
     if tier.overruled:
         text += f", as the tier with {join_names(tier.overruled)} offers none"

@@ -257,6 +257,30 @@ def test_a_later_tier_is_named_if_it_offers_pods_of_equal_priority(tmp_path: Pat
     ]
 
 
+def test_both_tiers_are_named_if_the_second_breaks_a_gang(tmp_path: Path) -> None:
+    objects = [settings(second="{name: drf}"), *old(3), *new("1", "1")]
+
+    rows = report_on(tmp_path, objects)["rows"]
+
+    assert (
+        "the priority, gang and conformance plugins offer only some of the victims, "
+        "and the drf plugin in another tier the rest"
+    ) in [row["text"] for row in rows]
+
+
+@pytest.mark.parametrize("scheduler", ["volcano", "default-scheduler"])
+def test_a_selector_that_no_node_has_is_named_before_the_lack_of_room(
+    scheduler: str, tmp_path: Path
+) -> None:
+    running = old() if scheduler == "volcano" else old(schedulerName=scheduler)[1:]
+    objects = cluster(*running, *new(nodeSelector={"pool": "gpu"}))
+
+    screen = flat(ask_about(tmp_path, objects, "why", "pg/new").out)
+
+    assert "pool=gpu" in screen.partition(". ")[0]
+    assert "It waits until" not in screen
+
+
 def test_a_queue_beyond_its_share_is_not_blamed_beside_the_gang_plugin(tmp_path: Path) -> None:
     queues = queue("q", deserved={"cpu": "1"}), queue("other", deserved={"cpu": "3"})
 

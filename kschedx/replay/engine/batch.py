@@ -155,6 +155,8 @@ class DecidingTier(Record):
     """The plugins of the earlier tiers, which agree on no victim."""
     not_asked: tuple[str, ...]
     """The plugins of the later tiers."""
+    for_further_pods: tuple[str, ...] = ()
+    """The plugins of the other tiers that offer the victims for further pods of the gang."""
 
 
 class VictimSearch(Record):

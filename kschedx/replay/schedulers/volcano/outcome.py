@@ -28,6 +28,7 @@ from kschedx.replay.engine.causes.queues import (
 )
 from kschedx.replay.schedulers.volcano.closing import WrittenStatuses
 from kschedx.replay.schedulers.volcano.jobs import ALLOCATED_STATUSES, JobInfo, Task, TaskStatus
+from kschedx.replay.schedulers.volcano.placing import LastingRejections
 from kschedx.replay.schedulers.volcano.plugins.queues import QueueAccount
 from kschedx.replay.schedulers.volcano.resources import Resources, to_kschedx_units
 from kschedx.replay.schedulers.volcano.session import Session
@@ -98,7 +99,10 @@ def batch_of(session: Session, closing: WrittenStatuses, queues: dict[str, Queue
 
     `queues` holds the state of each queue before the session, as returned by `queue_states`.
     """
-    groups = {job.key: _group_result(job, session, closing) for job in session.jobs.values()}
+    lasting = LastingRejections(session)
+    groups = {
+        job.key: _group_result(job, session, closing, lasting) for job in session.jobs.values()
+    }
     queues_read = session.cluster.snapshot.was_read(Queue)
     # Volcano silently ignores a PodGroup whose queue does not exist. The Batch says so instead.
     for key, group in session.groups_without_queue.items():
@@ -168,7 +172,9 @@ def _unmodelled_queue_features(session: Session) -> Iterator[str]:
         yield "the capability of queue root"
 
 
-def _group_result(job: JobInfo, session: Session, closing: WrittenStatuses) -> Group:
+def _group_result(
+    job: JobInfo, session: Session, closing: WrittenStatuses, lasting: LastingRejections
+) -> Group:
     """Return a PodGroup's state after the session, with the causes that keep it from starting."""
     enqueue_refusal = session.enqueue_refusals.get(job.key)
     phase = closing.groups[job.key].phase
@@ -187,7 +193,7 @@ def _group_result(job: JobInfo, session: Session, closing: WrittenStatuses) -> G
         None if job.min_resources is None else job.min_resources.amounts(),
         phase_before=job.group.status.phase or _PENDING,
         phase=phase,
-        members=tuple(_member_result(task, job, session) for task in job.tasks.values()),
+        members=tuple(_member_result(task, job, session, lasting) for task in job.tasks.values()),
         not_admitted_causes=(enqueue_refusal,) if enqueue_refusal is not None else (),
         waiting_causes=tuple(waits),
         message=closing.messages[job.key],
@@ -204,7 +210,9 @@ def _was_skipped_with_its_queue(job: JobInfo, session: Session) -> bool:
     return not was_tried
 
 
-def _member_result(task: Task, job: JobInfo, session: Session) -> GroupMember:
+def _member_result(
+    task: Task, job: JobInfo, session: Session, lasting: LastingRejections
+) -> GroupMember:
     """Return the state of one pod of a PodGroup after the session."""
     status = task.status
     node = task.node
@@ -216,13 +224,17 @@ def _member_result(task: Task, job: JobInfo, session: Session) -> GroupMember:
     if task.status is TaskStatus.PIPELINED and not _will_get_room(task, job, session):
         status = TaskStatus.PENDING
         node = ""
+    traces = errors.traces if errors is not None else {}
+    lacks_share = isinstance(session.queue_refusals.get(task.uid), QueueShareExceeded)
+    if not node and not task.gated and (traces or lacks_share):
+        traces = lasting.of(task) or traces
     return GroupMember(
         task.key,
         status.value,
         node,
         tied_nodes=session.ties.get(task.uid, ()),
         causes=tuple(_why_not_started(task, status, job, session)),
-        traces=errors.traces if errors is not None else {},
+        traces=traces,
     )
 
 

@@ -150,6 +150,40 @@ def filter_for_eviction(session: Session, task: Task, node: NodeInfo) -> tuple[P
     return verdicts if is_unresolvable(verdicts) else ()
 
 
+class LastingRejections:
+    """The rules, such as a node selector, that keep a task off every node whatever ends there.
+
+    Volcano checks the queue's share and the free resources first, and so may never report them.
+    """
+
+    def __init__(self, session: Session) -> None:
+        self._session = session
+        self._by_shape: dict[Hashable, Mapping[str, NodeTrace]] = {}
+
+    def of(self, task: Task) -> Mapping[str, NodeTrace]:
+        """Return the rejections by node name; empty if some node could take the task."""
+        shape = self._session.shape("predicate", task)
+        if shape is None:
+            return self._on_every_node(task)
+        if shape not in self._by_shape:
+            self._by_shape[shape] = self._on_every_node(task)
+        return self._by_shape[shape]
+
+    def _on_every_node(self, task: Task) -> Mapping[str, NodeTrace]:
+        session = self._session
+        if session.pre_predicate_rejection(task) is not None:
+            return {}
+        traces = {}
+        for name, node in session.nodes.items():
+            verdicts = filter_for_eviction(session, task, node)
+            # An affinity may be to pods of the same gang, whose placement has been undone.
+            lasting = tuple(verdict for verdict in verdicts if verdict.plugin != "InterPodAffinity")
+            if not is_unresolvable(lasting):
+                return {}
+            traces[name] = NodeTrace(name, lasting)
+        return traces
+
+
 def nodes_with_idle_resources(
     session: Session, task: Task, nodes: Sequence[NodeInfo]
 ) -> list[NodeInfo]:

@@ -13,7 +13,7 @@ from typing import Final
 
 from kschedx.base.record import replace
 from kschedx.model.cluster.workloads.ownership import is_one_per_node
-from kschedx.replay.engine.batch import BatchVictim, VictimSearch
+from kschedx.replay.engine.batch import BatchVictim, DecidingTier, VictimSearch
 from kschedx.replay.engine.causes.cause import Cause
 from kschedx.replay.engine.causes.evictions import (
     ActionNotConfigured,
@@ -93,13 +93,13 @@ class _ActionRun:
         remaining = Heap(session.task_before, tasks)
         by_chance: dict[str, None] = {}
         failure = None
-        tier = None
+        tiers: list[DecidingTier] = []
         while remaining and session.job_starving(self._job):
             task = remaining.pop()
             choices = dict(islice(self._choices(task), _MAX_TIED_NODES)) if is_enabled else {}
             first_node = next((node for node, sets in choices.items() if any(sets)), None)
-            if tier is None and first_node is not None:
-                tier = self._rules.deciding_tier(task, first_node)
+            if first_node is not None and (tier := self._rules.deciding_tier(task, first_node)):
+                tiers.append(tier)
             if self._make_room(task):
                 by_chance |= dict.fromkeys(victim.key for victim in _left_to_chance(choices))
             elif failure is None:
@@ -118,7 +118,7 @@ class _ActionRun:
             obstacle = failure.obstacle
         if not is_enabled:
             return VictimSearch(obstacle, tuple(map(self._protected_by_configuration, victims)))
-        return VictimSearch(obstacle, tuple(victims), is_enough, tuple(by_chance), tier)
+        return VictimSearch(obstacle, tuple(victims), is_enough, tuple(by_chance), _merged(tiers))
 
     def _make_room(self, task: Task) -> bool:
         arguments = self._session, self._node_search, self._statement, task
@@ -255,6 +255,19 @@ class _ReclaimWithFreeNodes(_ActionRun):
                 self._skipped = self._skipped or ReclaimSkipsFreeNode(task.key, node.name)
                 return self._statement.pipeline(task, node, evicted=False)
         return False
+
+
+def _merged(tiers: Sequence[DecidingTier]) -> DecidingTier | None:
+    """Return the first of the tiers that decide for a gang's pods, with the others' plugins.
+
+    A tier offers nobody once the earlier pods have taken a gang's spare pods. The next one
+    then decides.
+    """
+    if not tiers:
+        return None
+    first = tiers[0]
+    others = (name for tier in tiers if tier != first for name in tier.plugins)
+    return replace(first, for_further_pods=tuple(dict.fromkeys(others)))
 
 
 def _left_to_chance(choices: Mapping[NodeInfo, list[list[Task]]]) -> list[Task]:
