@@ -20,6 +20,7 @@ from kschedx.diagnosis.rejections.blockers import (
 from kschedx.model.cluster.wording.references import PodReference
 from kschedx.output.reports.report import PodReport, not_replayed_clause
 from kschedx.replay.engine.attempt import Attempt, NodeScore
+from kschedx.replay.engine.causes.queues import RoomNotFreeYet
 
 
 class ScoreReport(PodReport, kw_only=True):
@@ -109,6 +110,8 @@ class ScoreReport(PodReport, kw_only=True):
             return f"{key} is not scheduled: {'; '.join(cause.message for cause in self.held)}"
         if self.rejection:
             causes = "; ".join(cause.message for cause in self.rejection)
+            if self.rejection[0].code == RoomNotFreeYet.code:  # Volcano has chosen a node for it.
+                return f"{key} {causes}, so there is nothing to score"
             return f"{key} is rejected before any node is checked: {causes}"
         if self.unchecked_nodes:
             return f"{key}: undecided: some rules could not be checked"

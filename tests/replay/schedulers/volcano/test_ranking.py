@@ -89,6 +89,11 @@ SCREENS = {
         configuration(NODEORDER),
         ["fits no node"],
     ),
+    "a pod that gets room by an eviction": (
+        [node("n1"), queue("q"), *gang("old", "2", "2", on="n1", least=1), *gang("new", "1")],
+        configuration({"name": "proportion"}, actions="enqueue, allocate, preempt"),
+        ["new-worker-0 waits for pods that leave node n1, so there is nothing to score"],
+    ),
     "a plugin that is not replayed": (
         [*BUSY, *gang("new", "1")],
         configuration(NODEORDER, {"name": "task-topology"}),
