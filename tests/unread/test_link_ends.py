@@ -23,6 +23,7 @@ from tests.input.live.listing_server import NO_LIST, TIMEOUT, ListingServer
 from tests.questions import ask, check_without_fixes
 from tests.screens import flat
 from tests.unread.asking import live_cluster
+from tests.unread.tenant_server import TenantServer
 
 LISTED = {kind.kind: kind for kind in kinds.LISTED_LINK_ENDS}
 GATEWAY = "gateway.networking.k8s.io/v1"
@@ -293,3 +294,18 @@ def test_a_policy_that_is_listed_later_keeps_the_answer_of_its_dry_run(tmp_path)
         said = ask("try", "--dry-run=server", *source, f"kubectl apply -f {file}")
 
     assert said.out.startswith("Refused"), said
+
+
+def test_a_policy_without_its_default_types_is_no_change_of_a_link(tmp_path):
+    with_types = replaced(
+        APP, [("  ingress: [{from", "  policyTypes: [Ingress]\n  ingress: [{from")]
+    )
+    server = TenantServer(deployed(with_types))
+    snapshot = str(tmp_path / "saved.json")
+    assert server.ask(tmp_path, "snapshot", snapshot).code == 0
+    (file := tmp_path / "new.yaml").write_text(APP)
+
+    screen = flat(ask("try", "-f", snapshot, f"kubectl apply -f {file}").out)
+
+    assert screen.startswith("Not checked")
+    assert "NetworkPolicy" not in screen

@@ -7,6 +7,7 @@ pkg/apis/projectcalico/v3 (v3.30).
 """
 
 import msgspec
+from msgspec.structs import force_setattr
 
 from kschedx.model.api.meta import IntOrString, LabelSelector, Object, Struct
 from kschedx.model.api.numbers import Int32
@@ -48,15 +49,21 @@ class NetworkPolicySpec(Struct, frozen=True):
     egress: tuple[NetworkPolicyEgressRule, ...] = ()
     policy_types: tuple[str, ...] = ()
 
+    def __post_init__(self) -> None:
+        # The API server's default. With it, a manifest equals the policy that was stored from it.
+        if not self.policy_types:
+            types = ("Ingress", "Egress") if self.egress else ("Ingress",)
+            force_setattr(self, "policy_types", types)
+
     @property
     def limits_ingress(self) -> bool:
-        """Whether the selected pods accept only what a policy allows. That is the default."""
-        return "Ingress" in self.policy_types or not self.policy_types
+        """Whether the selected pods accept only what a policy allows."""
+        return "Ingress" in self.policy_types
 
     @property
     def limits_egress(self) -> bool:
         """Whether the selected pods reach only what a policy allows."""
-        return "Egress" in self.policy_types if self.policy_types else bool(self.egress)
+        return "Egress" in self.policy_types
 
 
 class NetworkPolicy(Object, frozen=True, kw_only=True):
