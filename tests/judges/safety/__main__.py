@@ -2,16 +2,21 @@
 
     python -m tests.judges.safety record BINARIES COUNT SEED FOLDER
     python -m tests.judges.safety judge FOLDER...
+    python -m tests.judges.safety ordinary BINARIES APP...
 
 BINARIES: a folder with etcd, kubectl and the three servers of Kubernetes 1.34. `judge` needs none.
 Its exit code is 1 for a false OK or a script without an answer. So it is unless nine in ten
 harmless scripts are OK, and nine in ten of the others have their risks named.
+
+`ordinary` deploys each APP, a folder of manifests, and compares a gate with all rights with one
+that has a single namespace.
 """
 
 import sys
 from collections import Counter
 from pathlib import Path
 
+from tests.judges.safety.ordinary import judge_ordinary
 from tests.judges.safety.record import CLUSTER, read, record
 from tests.judges.safety.verdicts import RIGHT, grade, predicted, real_risks
 
@@ -43,6 +48,8 @@ def main(command: str = "", *arguments: str) -> int | str | None:
             return record(Path(binaries).resolve(), int(count), seed, Path(folder))
         case "judge", (_, *_):
             return judge(*map(Path, arguments))
+        case "ordinary", (_, _, *_):
+            return judge_ordinary(*(Path(name).resolve() for name in arguments))
     return __doc__
 
 

@@ -13,7 +13,7 @@ from tests.judges.live.control_plane import ADMIN, ControlPlane, trusting
 CONTROLLERS = (
     "deployment,replicaset,statefulset,daemonset,job,disruption,garbagecollector,podgc,"
     "namespace,resourcequota,serviceaccount,root-ca-cert-publisher,taint-eviction-controller,"
-    "persistentvolume-binder,pvc-protection,pv-protection"
+    "persistentvolume-binder,pvc-protection,pv-protection,clusterrole-aggregation"
 )
 SYNCED = (
     "deployment",
