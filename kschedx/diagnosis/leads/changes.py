@@ -9,10 +9,9 @@ import re
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Final
 
-from kschedx.base.published import HIDDEN
 from kschedx.diagnosis.evidence import Evidence
 from kschedx.model.api.pod_fields import RuleKind, Trait, fields_with, rule_path_pattern
-from kschedx.model.api.saved_facts import TemplateFieldChange
+from kschedx.model.api.saved_facts import HIDDEN_VALUE, TemplateFieldChange
 from kschedx.model.cluster.workloads.template_differences import NODE_RULES
 from kschedx.model.ecosystem.kubelet import IMAGE_ERRORS, SANDBOX_EVENTS, VOLUME_EVENTS
 from kschedx.replay.engine.causes import claims, neighbours, placement, room
@@ -69,7 +68,7 @@ def suspect_changes(
         key=lambda change: (
             not is_mentioned_in(change, error_text),
             not change.path.endswith(".image"),
-            HIDDEN in (change.before, change.after),
+            HIDDEN_VALUE in (change.before, change.after),
         ),
     )
 
@@ -78,7 +77,7 @@ def is_mentioned_in(change: TemplateFieldChange, text: str) -> bool:
     """Return whether `text` mentions a change: its new value, or for a request, the resource."""
     value = change.path.rpartition("requests.")[2] if "requests." in change.path else change.after
     whole_word = rf"(?<![\w.-]){re.escape(value)}(?![\w-])"
-    return change.after not in ("", HIDDEN) and bool(re.search(whole_word, text))
+    return change.after not in ("", HIDDEN_VALUE) and bool(re.search(whole_word, text))
 
 
 def can_cause(change: TemplateFieldChange, evidence: Evidence) -> bool:
