@@ -3,7 +3,7 @@
 Remedies propose fixes, which are called candidates until `pipeline.py` has judged them. A fix is
 printed as a line of action, such as "Uncordon n1", with labelled rows below it, such as Result,
 Harm and Run. The card is the answer as people read it by default, and a "detail" is shown only with
---details. `fix_json.py` writes a fix as JSON.
+--details.
 """
 
 import enum

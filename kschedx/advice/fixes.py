@@ -1,7 +1,4 @@
-"""`Fixes`, the list of fixes for one problem, with the warnings and the rejected proposals.
-
-JSON reports have its `@published` properties, and the fields that are not `Hidden`.
-"""
+"""`Fixes`, the list of fixes for one problem, with the warnings and the rejected proposals."""
 
 import enum
 from collections.abc import Mapping, Sequence
@@ -10,7 +7,6 @@ from typing import Any, Final, Self
 from kschedx.advice.fix import Fix
 from kschedx.advice.kubectl.checks import Check
 from kschedx.base.errors import KschedxError
-from kschedx.base.published import Hidden, published
 from kschedx.base.record import Record, replace
 from kschedx.base.words import inflect, join_names
 from kschedx.model.cluster.wording.references import ObjectName
@@ -60,19 +56,19 @@ class Fixes(Record):
     """Fixes that would also work, but do harm."""
     rejected: tuple[RejectedFix, ...] = ()
     """One example of each kind of edits that a rule has left out."""
-    too_late_to_undo: Hidden[tuple[str, ...]] = ()
+    too_late_to_undo: tuple[str, ...] = ()
     """The names of those whose change caused the problem, if undoing it no longer helps."""
-    shows_all: Hidden[bool] = False
+    shows_all: bool = False
     """Whether to print even the fixes that normally need --details, as --all-fixes does."""
     replays: int = 0
     """Number of sets of edits that were replayed."""
     limit_hit: bool = False
     """Whether the search stopped at the work limit, so that other fixes may exist."""
     moves: MoveOutcome | None = None
-    """How the search for pods to move has ended; null if there was none."""
+    """How the search for pods to move has ended; None if there was none."""
     tempting: tuple[str, ...] = ()
     """Warnings against what people often try in such an incident, the worst first."""
-    less_tempting: Hidden[tuple[str, ...]] = ()
+    less_tempting: tuple[str, ...] = ()
     """Those of `tempting` that only --details shows, because a fix makes them needless."""
     check: tuple[Row, ...] = ()
     """The Check rows that say where to look, if there is no fix."""
@@ -89,7 +85,7 @@ class Fixes(Record):
         is_useful = not (self.items or check.command.lacks_name)
         return replace(self, check=check.rows) if is_useful else self
 
-    @published
+    @property
     def message(self) -> str:
         """The heading of the list of fixes. If the list is empty, it says why."""
         if self.items:
@@ -100,7 +96,7 @@ class Fixes(Record):
             return "What would help: nothing that was tried"
         return "What would help: no fix is known for these causes"
 
-    @published
+    @property
     def why_no_way_back(self) -> str:
         """The sentence that it is too late to take the culprit's change back; otherwise empty."""
         if not self.too_late_to_undo:

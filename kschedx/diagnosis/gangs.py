@@ -12,7 +12,6 @@ import enum
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 
-from kschedx.base.published import Hidden, published
 from kschedx.base.record import Record, replace
 from kschedx.base.words import (
     format_count,
@@ -113,7 +112,7 @@ class WaitingMember(Record):
         causes = tuple(ReportedCause.of("", cause) for cause in member.causes)
         return cls(member.pod, member.node, causes, node_blockers)
 
-    @published
+    @property
     def message(self) -> str:
         """The reason why the pod is pending, in one sentence."""
         if self.blockers:
@@ -169,33 +168,33 @@ class GroupExplanation(Record):
     """Features that kschedx does not model and that may keep the group from starting."""
     leads: tuple[Lead, ...] = ()
     """A broken scheduler, and what the group's objects report. Empty in a report on a queue."""
-    asked_about: Hidden[str] = ""
+    asked_about: str = ""
     """The job or pod that the user asked about; empty if that was the PodGroup itself."""
-    obstacle: Hidden[GangReason | None] = None
+    obstacle: GangReason | None = None
     """The explanation of what blocks the whole PodGroup, or else its first blocked pod."""
-    terminating_pods: Hidden[tuple[str, ...]] = ()
+    terminating_pods: tuple[str, ...] = ()
     """The terminating pods on the nodes on which the group's pods wait for room."""
-    overdue: Hidden[tuple[str, ...]] = ()
+    overdue: tuple[str, ...] = ()
     """The pods in `terminating_pods` that should have ended minutes ago."""
-    stalled_rows: Hidden[tuple[Row, ...]] = ()
+    stalled_rows: tuple[Row, ...] = ()
     """Rows on how long the group has waited, if Volcano should have acted minutes ago.
 
     The replay then starts or admits the group, or evicts pods for it, but the real Volcano has not.
     """
-    is_refused: Hidden[bool] = False
+    is_refused: bool = False
     """Whether the replay evicts pods, but the real Volcano keeps reporting that no node fits."""
-    may_not_admit: Hidden[tuple[str, ...]] = ()
+    may_not_admit: tuple[str, ...] = ()
     """Features that are not modelled, and may leave Pending a group that the replay admits."""
-    in_vain_reason: Hidden[str] = ""
+    in_vain_reason: str = ""
     """Why the group does not start after the evictions; empty if it does, or nobody has looked."""
-    is_held: Hidden[bool] = False
+    is_held: bool = False
     """Whether the replay admits the group, but Volcano has long left it Pending."""
-    victim_search: Hidden[VictimSearch] = VictimSearch()
+    victim_search: VictimSearch = VictimSearch()
     """Whom Volcano may evict for the group. It is empty if nobody has searched."""
-    no_eviction: Hidden[NoEviction | None] = None
+    no_eviction: NoEviction | None = None
     """Why Volcano evicts nothing for the group; None unless it is blocked, and that is known."""
 
-    @published
+    @property
     def reason(self) -> str:
         """A short clause that says why the group is pending, or what happens to it now."""
         if self._deciding_obstacle is not None:
@@ -326,7 +325,7 @@ class GroupExplanation(Record):
         namespace = self.name.partition("/")[0]
         return noun_and_names("pod", [relative_name(key, namespace) for key in keys])
 
-    @published
+    @property
     def message(self) -> str:
         """The group's state and the reason for it, in one sentence."""
         if self.is_held or self.is_admission_unknown:

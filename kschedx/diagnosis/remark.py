@@ -9,7 +9,6 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from itertools import islice
 from typing import Any, Final
 
-from kschedx.base.published import Facts
 from kschedx.base.record import Record, field
 from kschedx.model.api.meta import Object
 from kschedx.model.api.quantity import unit
@@ -27,7 +26,7 @@ class Remark(Record):
 
     code: str
     message: str
-    facts: Facts = field(default_factory=dict)
+    facts: Mapping[str, Any] = field(default_factory=dict)
     """The values in the message. The key of an amount ends with its unit, as in "request_milli"."""
     objects: tuple[ObjectIdentity, ...] = ()
     """The objects that the message mentions, as far as the snapshot has them."""

@@ -2,8 +2,7 @@
 
 An example is "Deployment shop/web would have pods without a node", under the rule `unschedulable`,
 at web.yaml:12. A finding inherits its text from `RiskOrigin`: a `headline`, a `label` with the
-cause, and `rows`, which are labelled lines with further facts. Fields of type `Hidden` are left out
-of JSON reports, and a `@published` method appears there as a field.
+cause, and `rows`, which are labelled lines with further facts.
 """
 
 from __future__ import annotations
@@ -16,7 +15,6 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from kschedx.advice.fix import Fix
 from kschedx.advice.fixes import RejectedFix
 from kschedx.advice.remedy_kinds import RemedyKind
-from kschedx.base.published import Hidden, published
 from kschedx.base.record import Record, replace
 from kschedx.base.words import as_sentence_unless_ended
 from kschedx.changes.deploy.target import WorkloadDifference
@@ -60,19 +58,19 @@ class CheckOutcome(StrEnum):
 
 
 class FindingTextMixin:
-    """A mixin that derives the published text fields of a finding, or of a group of findings.
+    """A mixin that derives the texts of a finding, or of a group of findings.
 
     The class that uses it must have `headline`, `label`, `rows`, `outlook`, `effects` and `fixes`.
     """
 
     __slots__ = ()
 
-    @published
+    @property
     def message(self: Any) -> str:
         """One line that says which objects are affected, what would happen to them, and why."""
         return ": ".join(filter(None, (self.headline, self.label)))
 
-    @published
+    @property
     def notes(self: Any) -> tuple[str, ...]:
         """The rows as plain lines without those of --details, and then the outlook."""
         rows = list(self.rows)
@@ -83,17 +81,17 @@ class FindingTextMixin:
         lines = (as_sentence_unless_ended(row.statement.text) for row in rows if not row.is_detail)
         return tuple(filter(None, (*lines, self.outlook)))
 
-    @published
+    @property
     def details(self: Any) -> tuple[str, ...]:
         """The rows that --details adds as plain lines, such as the causes on all nodes."""
         return tuple(row.statement.text for row in self.rows if row.is_detail)
 
-    @published
+    @property
     def remedy(self: Any) -> str:
         """The text of the first fix that no simulation has tested; usually empty."""
         return next((fix.text for fix in self.fixes if not (fix.is_simulated or fix.is_detail)), "")
 
-    @published
+    @property
     def fix(self: Any) -> Fix | None:
         """The first fix that the author of the manifests can make alone, or else the first fix."""
         from kschedx.advice.harm import is_deep_cut
@@ -137,12 +135,12 @@ class Finding(RiskOrigin, FindingTextMixin, kw_only=True):
     """The best few fixes, in the order in which to try them."""
     rejected_fixes: tuple[RejectedFix, ...] = ()
     """One example of each kind of edits that a rule has left out."""
-    corrected_values: Hidden[tuple[tuple[str, str | int | None], ...]] = ()
+    corrected_values: tuple[tuple[str, str | int | None], ...] = ()
     """The (key, value) pairs that the first fix writes into the manifest, if it is that simple.
 
     Each key is the field at fault, or a field beside it. A value of None removes the field.
     """
-    search: Hidden[FindingSearch | None] = None
+    search: FindingSearch | None = None
     """None if the finding has its fixes already, or gets only those that need no simulation."""
     place: Source | None = None
     """The position in the manifests at which the object begins."""
@@ -151,24 +149,24 @@ class Finding(RiskOrigin, FindingTextMixin, kw_only=True):
 
     It is set only for input that must be rendered first, such as a Helm chart.
     """
-    is_about_unchecked_input: Hidden[bool] = False
+    is_about_unchecked_input: bool = False
     """Whether the finding is about input that cannot be checked, which --base never hides."""
     rule: str
     """The code of the rule, such as "unschedulable". Codes never change."""
     severity: Severity = Severity.ERROR
     field: ManifestField | None = None
-    """The field of the manifests that is at fault; null if no single field is."""
+    """The field of the manifests that is at fault; None if no single field is."""
     clusters: tuple[str, ...] = ()
     """The folders of the clusters that have the finding, if the input is for several."""
-    topic: Hidden[RiskTopic] = RiskTopic.OTHER
-    assessment: Hidden[Assessment] = Assessment()
+    topic: RiskTopic = RiskTopic.OTHER
+    assessment: Assessment = Assessment()
     """The doubt or the risks behind the finding. One object can put several workloads at risk."""
-    lowered_severity: Hidden[Severity | None] = None
+    lowered_severity: Severity | None = None
     """A lower severity to use instead of the rule's, unless the settings give one; else None."""
-    is_new: Hidden[bool] = True
+    is_new: bool = True
     """False if the cause existed before the change, and is reported because it affects it."""
 
-    @published
+    @property
     def harmed(self) -> tuple[LastingLoss, ...]:
         """The other workloads that lose Ready pods for good. `--fail-on harm` fails for them."""
         return lasting_losses(self.effects)
@@ -199,7 +197,7 @@ class Finding(RiskOrigin, FindingTextMixin, kw_only=True):
         uncertainties = {doubt.subject.uncertainty for doubt in self.assessment.doubts}
         return uncertainties == {Uncertainty.EFFECT_OF_DELETION}
 
-    @published
+    @property
     def fingerprint(self) -> str:
         """A hash that identifies the finding, even if lines move or the cluster changes."""
         return hashlib.sha256("\0".join(self.key).encode()).hexdigest()[:32]

@@ -10,7 +10,6 @@ rollout, and `others_placed` has the waiting pods of other workloads that get a 
 from collections.abc import Iterator
 from typing import Self
 
-from kschedx.base.published import Hidden
 from kschedx.base.record import Record
 from kschedx.base.words import format_count, format_range, inflect, join_names
 from kschedx.model.cluster.workloads.ownership import workload_kind
@@ -96,12 +95,12 @@ class Dip(Record):
     before: int
     """Number of Ready pods before the fix."""
     lowest: int
-    wants_more_pods: Hidden[bool] = False
+    wants_more_pods: bool = False
     """Whether the workload wants more pods than those that are Ready."""
-    in_rollout: Hidden[bool] = False
-    is_certain: Hidden[bool] = True
+    in_rollout: bool = False
+    is_certain: bool = True
     """Whether the number drops in every simulated order of events."""
-    has_row: Hidden[bool] = True
+    has_row: bool = True
     """False if the row on a worse loss of the same workload stands for this one too."""
 
     @classmethod

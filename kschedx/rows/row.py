@@ -1,15 +1,14 @@
 """Defines `Row`, one labelled line of an answer, such as "Needs: 2 cpu".
 
 An answer for people, called a "card", has an opening sentence and then rows in the order of their
-labels. A row that is a "detail" appears only with --details. Rows are also part of the JSON output,
-except for their `Hidden` fields. docs/reference/answers.md describes each label.
+labels. A row that is a "detail" appears only with --details.
+docs/reference/answers.md describes each label.
 """
 
 import enum
 from collections.abc import Collection, Iterable
 from typing import Final, Self
 
-from kschedx.base.published import Hidden, published
 from kschedx.base.record import Record, replace
 from kschedx.model.cluster.wording.statements import (
     Origin,
@@ -71,23 +70,23 @@ class Row(Record):
     lines: tuple[str, ...] = ()
     """Commands or a diff below the text. They are never wrapped."""
     source: Origin | None = None
-    """The object and field from which the cluster's own words are quoted; null for other rows."""
+    """The object and field from which the cluster's own words are quoted; None for other rows."""
     is_detail: bool = False
     """Whether only --details shows the row."""
-    is_from_simulation: Hidden[bool] = False
+    is_from_simulation: bool = False
     """Whether the row comes from kschedx's simulation of the scheduler or another component."""
-    is_said_once: Hidden[bool] = False
+    is_said_once: bool = False
     """Whether a row that several fixes of a card have is shown only under the first of them."""
-    workload_and_plural_text: Hidden[tuple[str, str] | None] = None
+    workload_and_plural_text: tuple[str, str] | None = None
     """The workload's name and the rest of the text in the plural, for merging similar rows.
 
     With ("web", "each drop to 1 Ready pod"), two rows can become "web and api each drop to ...".
     """
-    usage: Hidden[Usage | None] = None
+    usage: Usage | None = None
     """The numbers for a bar that is drawn with the row, if it has one."""
-    text_without_patch: Hidden[str] = ""
+    text_without_patch: str = ""
     """The text for an answer that offers no patches, if `text` says what becomes of one."""
-    sort_label: Hidden[Label | None] = None
+    sort_label: Label | None = None
     """The label among whose rows it stands, if not its own, as the Cause of a Then row does."""
 
     @classmethod
@@ -101,7 +100,7 @@ class Row(Record):
             is_from_simulation=statement.is_from_simulation,
         )
 
-    @published
+    @property
     def kind(self) -> StatementKind:
         """What the row rests on."""
         return self.statement.kind

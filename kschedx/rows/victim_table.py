@@ -4,13 +4,12 @@
     internal/sentry-x7k2p  0         apps-b1  stays Pending; its only pod
 
 If chance picks the victims, the table shows one simulated order of events, and a sentence says who
-else may be hit. The fields and `@published` properties appear in JSON, except for `Hidden` fields.
+else may be hit.
 """
 
 from collections.abc import Iterator, Sequence
 from typing import Final
 
-from kschedx.base.published import Hidden
 from kschedx.base.record import Record, replace
 from kschedx.base.words import format_count, inflect, join_few_names
 from kschedx.model.api.pod import Pod
@@ -52,7 +51,7 @@ class VictimLine(Record):
     """The pod, as "namespace/name"."""
     workload: ObjectName
     priority: int | None
-    """The pod's priority; null if the input does not show it."""
+    """The pod's priority; None if the input does not show it."""
     node: str
     """The node from which the pod is evicted; empty if it is Pending now."""
     aftermath: Aftermath
@@ -60,7 +59,7 @@ class VictimLine(Record):
     """The node of its replacement; empty if it gets none, or if chance decides which."""
     then: str
     """What becomes of the pod, in words."""
-    is_detail: Hidden[bool] = False
+    is_detail: bool = False
 
     @property
     def cells(self) -> tuple[str, str, str, str]:

@@ -7,12 +7,12 @@ import re
 from collections.abc import Iterable, Iterator
 from functools import cache
 from pathlib import Path
-from typing import Any, Final, get_type_hints
+from typing import Any, Final, Union, get_args, get_origin, get_type_hints
 
 import typer
 
 import kschedx
-from kschedx.base.published import HIDDEN
+from kschedx.base.record import Record
 from kschedx.cli import main
 from kschedx.cli.agents.mcp_tools import create_server
 from kschedx.cli.arguments.options import AutoscalerOptions, Display, Sources
@@ -56,50 +56,48 @@ def _choices(param: Any, context: typer.Context) -> list[str]:
 
 
 def fields() -> Iterator[str]:
-    """By path, so that the name of a Python class is no promise."""
+    """By type and field, so that a new field is one line wherever its type occurs."""
     for path in (ROOT / "docs" / "schema").glob("*.json"):
-        schema = json.loads(path.read_text())
-        for report in schema.get("anyOf", [schema]):
-            kind = report["$ref"].rpartition("/")[2]
-            yield from _fields(report, f"field {kind} ", schema["$defs"], ())
+        for name, published_type in json.loads(path.read_text())["$defs"].items():
+            yield from _fields(published_type, f"field {name} ")
 
 
-def _fields(schema: Schema, path: str, parts: Schema, above: tuple[str, ...]) -> Iterator[str]:
+def _fields(schema: Schema, path: str) -> Iterator[str]:
     choices = schema.get("anyOf", [schema])
     yield f"{path} {'|'.join(sorted({_type(choice) for choice in choices}))}"
     for choice in choices:
-        name = choice.get("$ref", "").rpartition("/")[2]
-        if name in above:
-            continue
-        inner, within = (parts[name], (*above, name)) if name else (choice, above)
-        for value in inner.get("enum", [inner["const"]] if "const" in inner else []):
+        for value in choice.get("enum", [choice["const"]] if "const" in choice else []):
             yield f"{path} = {value}"
-        for key, member in inner.get("properties", {}).items():
-            yield from _fields(member, f"{path}.{key}", parts, within)
+        for key, member in choice.get("properties", {}).items():
+            yield from _fields(member, f"{path}.{key}")
         for key, step in (("items", "[]"), ("additionalProperties", ".*")):
-            if isinstance(inner.get(key), dict):
-                yield from _fields(inner[key], path + step, parts, within)
+            if isinstance(choice.get(key), dict):
+                yield from _fields(choice[key], path + step)
 
 
 def _type(schema: Schema) -> str:
     if "$ref" in schema:
-        return "object"
+        return schema["$ref"].rpartition("/")[2]
     return "string" if schema.keys() & {"enum", "const"} else str(schema.get("type", "any"))
 
 
 def facts() -> Iterator[str]:
     """The schemas leave the facts of a cause open."""
     for cause in EVERY_CAUSE:
-        hints, marked = get_type_hints(cause), get_type_hints(cause, include_extras=True)
+        hints = get_type_hints(cause)
         for name in cause.__struct_fields__:
-            if HIDDEN in getattr(marked[name], "__metadata__", ()):
-                continue
-            try:
-                choices = _schema(hints[name], {})
-            except AssertionError, TypeError:  # no report has a field of this type
-                choices = {}
-            types = sorted({_type(choice) for choice in choices.get("anyOf", [choices])})
-            yield f"fact {cause.code} {camel_case(name)} {'|'.join(types)}"
+            if name not in cause.internal_fields:
+                yield f"fact {cause.code} {camel_case(name)} {_type_of_fact(hints[name])}"
+
+
+def _type_of_fact(hint: Any) -> str:
+    if get_origin(hint) is Union:
+        return "|".join(sorted(set(map(_type_of_fact, get_args(hint)))))
+    if get_origin(hint) is tuple:
+        return "array"
+    if isinstance(hint, type) and issubclass(hint, Record):
+        return "object"
+    return _type(_schema(hint, {}))
 
 
 def codes() -> set[str]:
@@ -160,7 +158,7 @@ def tools() -> Iterator[str]:
     for tool in asyncio.run(served.list_tools()):
         required = tool.input_schema.get("required", [])
         yield f"tool {tool.name} requires {','.join(required) or 'nothing'}"
-        yield from _fields(tool.input_schema, f"tool {tool.name} ", {}, ())
+        yield from _fields(tool.input_schema, f"tool {tool.name} ")
 
 
 def metrics() -> Iterator[str]:

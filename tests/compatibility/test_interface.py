@@ -7,8 +7,7 @@ import pytest
 from kschedx.cli.main import run
 from tests.compatibility.interface import interface, possible_codes
 
-FOLDER = Path(__file__).parents[1] / "fixtures" / "compatibility"
-ADDED = FOLDER / "interface-added.txt"
+PROMISES = Path(__file__).parents[1] / "fixtures" / "compatibility" / "interface.txt"
 
 
 @pytest.fixture(scope="module")
@@ -17,9 +16,7 @@ def today() -> set[str]:
 
 
 def promised() -> set[str]:
-    return {
-        line for file in FOLDER.glob("interface-*.txt") for line in file.read_text().splitlines()
-    }
+    return set(PROMISES.read_text().splitlines())
 
 
 def test_every_released_name_still_exists(today: set[str]) -> None:
@@ -31,8 +28,7 @@ def test_every_current_name_is_in_the_list_of_released_names(
 ) -> None:
     """`make generated` adds it, and never removes a line."""
     if request.config.getoption("--update-goldens"):
-        lines = {*ADDED.read_text().splitlines(), *(today - promised())}
-        ADDED.write_text("".join(f"{line}\n" for line in sorted(lines)))
+        PROMISES.write_text("".join(f"{line}\n" for line in sorted(today | promised())))
 
     assert sorted(today - promised()) == []
 

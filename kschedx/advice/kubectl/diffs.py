@@ -17,7 +17,6 @@ from typing import Any, Final
 
 from kschedx.advice.kubectl.as_written import ITEM_KEYS, ObjectChange
 from kschedx.base.lazy_regex import lazy_compile
-from kschedx.base.published import Hidden
 from kschedx.base.record import Record, replace
 from kschedx.base.words import join_all
 from kschedx.model.cluster.wording.references import ObjectName
@@ -44,7 +43,7 @@ class Diff(Record):
     """The field below which the lines belong, such as "spec.template.spec"."""
     lines: tuple[str, ...]
     """The lines. Each begins with "+" (add), "-" (remove) or a space (context)."""
-    change: Hidden[ObjectChange | None] = None
+    change: ObjectChange | None = None
     """What the diff shows, if it is made from kschedx's copy of an object; otherwise None."""
 
     @property

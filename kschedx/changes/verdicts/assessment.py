@@ -15,7 +15,6 @@ from collections import Counter
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from typing import Final, Self
 
-from kschedx.base.published import Hidden, published
 from kschedx.base.record import Record, replace
 from kschedx.base.words import (
     as_sentence,
@@ -73,9 +72,9 @@ class Assessment(Record):
     """What is not known, and could hide a risk."""
     assumptions: tuple[Assumption, ...] = ()
     """What no simulation can show, such as that a new image works."""
-    unlisted_doubts: Hidden[tuple[Doubt, ...]] = ()
+    unlisted_doubts: tuple[Doubt, ...] = ()
     """Further doubts, which the answer leaves out because they read like one of `doubts`."""
-    unlisted_refusals: Hidden[tuple[Risk, ...]] = ()
+    unlisted_refusals: tuple[Risk, ...] = ()
     """The further refused fields of a workload. Of all its refusals, `risks` has only the first."""
 
     @classmethod
@@ -115,7 +114,7 @@ class Assessment(Record):
         assumptions = dict.fromkeys(assumption for part in parts for assumption in part.assumptions)
         return replace(combined, assumptions=tuple(assumptions))
 
-    @published
+    @property
     def verdict(self) -> Verdict:
         """The verdict of the worst risk; without a risk, `not-checked` if there is a doubt."""
         if self.risks:

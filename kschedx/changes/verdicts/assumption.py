@@ -9,7 +9,6 @@ from collections.abc import Iterator, Sequence
 from typing import Final
 
 from kschedx.base.addresses import hide_in_addresses
-from kschedx.base.published import Hidden, published
 from kschedx.base.record import Record, replace
 from kschedx.base.words import inflect, join_all, join_few_names
 from kschedx.model.cluster.wording.references import ObjectName
@@ -35,16 +34,16 @@ class Assumption(Record):
     """The images that the object did not have before."""
     if_not: str = ""
     """A sentence on what happens if its new pods never become Ready; may be empty."""
-    has_pods: Hidden[bool] = False
+    has_pods: bool = False
     """Whether the object has a pod template, as a workload does."""
-    is_unread: Hidden[bool] = False
+    is_unread: bool = False
     """Whether the object is a ConfigMap or Secret that new pods need, and that was not read."""
-    is_from_file: Hidden[bool] = False
+    is_from_file: bool = False
     """Whether it is unread because the input is a file. Otherwise the user may not read it."""
-    reliance: Hidden[str] = ""
+    reliance: str = ""
     """A clause on something else that the object now relies on, such as a lenient controller."""
 
-    @published
+    @property
     def message(self) -> str:
         """A clause on what is assumed."""
         if self.is_unread:

@@ -7,7 +7,6 @@ reports that part as a `BlamedPart`.
 
 from collections.abc import Sequence
 
-from kschedx.base.published import Hidden
 from kschedx.base.record import Record
 from kschedx.diagnosis.obstacles.obstacle import PodObstacle
 from kschedx.model.cluster.wording.references import ObjectName
@@ -23,7 +22,7 @@ class BlamedPart(Record):
     """The field's path, such as "spec.template.spec.nodeSelector.pool"; empty for an object."""
     message: str
     """What the change does, such as "changes nodeSelector.pool of Deployment a/b to appz"."""
-    short_message: Hidden[str] = ""
+    short_message: str = ""
     """`message` without the object's name, for an answer that has named the object already."""
 
 

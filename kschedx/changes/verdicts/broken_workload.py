@@ -1,6 +1,5 @@
 """What becomes of a workload that is broken before a change, as a part of the answer of `try`."""
 
-from kschedx.base.published import published
 from kschedx.base.record import Record
 from kschedx.base.words import as_sentence_keeping_names
 from kschedx.model.cluster.wording.references import ObjectName
@@ -17,7 +16,7 @@ class BrokenWorkload(Record):
     depends_on_timing: bool = False
     """Whether it recovers in some orders of events, and stays stuck in others."""
 
-    @published
+    @property
     def message(self) -> str:
         """The workload's state after the commands, in one or two sentences."""
         return self.describe(str(self.workload))

@@ -3,13 +3,12 @@
 Suppose that a manifest gives a Deployment a nodeSelector that no node matches. The risk is that its
 rollout gets stuck. The `RiskOrigin` names the Deployment, says what would happen, and lists the
 nodeSelector as a `SuspectField`, so that `kschedx check` can point at that line. A "written" object
-is one that the change creates or updates. Fields of type `Hidden` are left out of JSON reports.
+is one that the change creates or updates.
 """
 
 from collections.abc import Hashable
 from typing import Final, Self
 
-from kschedx.base.published import Hidden
 from kschedx.base.record import Record, replace
 from kschedx.model.cluster.admission.pod_creation import CreationRefusal
 from kschedx.model.cluster.wording.references import ObjectName
@@ -108,16 +107,16 @@ class RiskOrigin(Record):
     """
 
     object: ObjectName
-    headline: Hidden[str]
+    headline: str
     """A clause that names the object and what would happen to it."""
-    label: Hidden[str] = ""
+    label: str = ""
     """The cause in a few words, which the text output prints below the line that is at fault."""
     rows: tuple[Row, ...] = ()
     """The facts that decide the finding, its harm, and the doubts."""
-    outlook: Hidden[str] = ""
+    outlook: str = ""
     """Sentences on the state after the change, such as "The 3 old pods keep serving." """
-    facts: Hidden[RiskFacts | None] = None
-    suspect_fields: Hidden[tuple[SuspectField, ...]] = ()
+    facts: RiskFacts | None = None
+    suspect_fields: tuple[SuspectField, ...] = ()
     """The fields that may be at fault. The first that the manifests contain is reported."""
     about: str = ""
     """The subject of the finding, such as a claim, a quota or a disruption budget.
@@ -134,21 +133,21 @@ class RiskOrigin(Record):
     Findings with the same cause have equal values. It is empty if the cause concerns only this
     object.
     """
-    shared_cause_key: Hidden[Hashable] = None
+    shared_cause_key: Hashable = None
     """The data that `cause` describes, if available. Findings are then grouped by it instead."""
-    blames_other_object: Hidden[bool] = False
+    blames_other_object: bool = False
     """Whether `label` is about another object, such as a quota. It then goes in the headline."""
-    is_minor: Hidden[bool] = False
+    is_minor: bool = False
     """Whether the problem is a mild case, such as a preemption whose victims all come back."""
-    refusal: Hidden[CreationRefusal | None] = None
+    refusal: CreationRefusal | None = None
     """The API server's refusal of the object's pods, if that is the problem; else None."""
-    states_assumptions: Hidden[bool] = False
+    states_assumptions: bool = False
     """Whether `rows` already say what admission is assumed to add to pods, such as a sidecar."""
     predates_change: bool | None = None
     """For one obstacle to the start of pods, whether it predates the change; otherwise None."""
     effects: tuple[Effect, ...] = ()
     """What happens to the Ready pods of each workload that the object's change touches."""
-    grounds: Hidden[Grounds] = Grounds()
+    grounds: Grounds = Grounds()
 
     def with_rows(self, *rows: Row) -> Self:
         """Return a copy with `rows` added, and all rows sorted by label.

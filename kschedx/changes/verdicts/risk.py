@@ -2,15 +2,13 @@
 
 They answer "Is this change safe?". A risk is, for example, "Deployment shop/web would end with no
 Ready pod", and the worst risk gives the `Verdict`. Either one may have an origin (`RiskOrigin`):
-the object written by the change that causes it, at which `kschedx check` points. Fields of type
-`Hidden` are left out of JSON reports, and a `@published` method appears there as a field.
+the object written by the change that causes it, at which `kschedx check` points.
 """
 
 from collections.abc import Hashable
 from enum import Enum, StrEnum, auto
 from typing import Any, Final, NamedTuple, Self
 
-from kschedx.base.published import Hidden, published
 from kschedx.base.record import Record, replace
 from kschedx.changes.verdicts.doubt_subject import DoubtSubject, Uncertainty
 from kschedx.changes.verdicts.origin import RiskFacts, RiskOrigin
@@ -248,63 +246,63 @@ class Risk(Record):
 
     code: RiskCode
     workload: ObjectName | None
-    """The workload that it concerns; null if there is none."""
-    clause: Hidden[str]
+    """The workload that it concerns; None if there is none."""
+    clause: str
     """What happens, such as "Deployment shop/web would end with no Ready pod"."""
-    cause: Hidden[str] = ""
+    cause: str = ""
     """A clause on why it happens; empty if the cause was not worked out."""
     is_certain: bool = True
     """False if it happens only in some orders of events, or under a condition."""
     obstacles: tuple[PodObstacle, ...] = ()
     """What keeps the workload's new pods from running, in order; empty for other kinds of risk."""
-    is_mild: Hidden[bool] = False
+    is_mild: bool = False
     """Whether the risk only calls for caution, whatever its code.
 
     An example is the outage of a single replica, which no restart can avoid.
     """
-    outcome_override: Hidden[ChangeOutcome | None] = None
+    outcome_override: ChangeOutcome | None = None
     """The outcome that the risk gives the change; None for the usual one of its `code`."""
-    effect: Hidden[Effect | None] = None
+    effect: Effect | None = None
     """The workload's Ready pods before, during and after the change; None if not relevant.
 
     It becomes a line in the answer's table of Ready pods.
     """
-    effect_note: Hidden[str] = ""
+    effect_note: str = ""
     """The remark at the end of that line of the table, such as "down for about 5m"."""
-    sort_weight: Hidden[tuple[int, ...]] = ()
+    sort_weight: tuple[int, ...] = ()
     """A sort key. Among risks with the same code, the one with the greater weight comes first."""
-    rows: Hidden[tuple[Row, ...]] = ()
+    rows: tuple[Row, ...] = ()
     """Labelled lines with the facts behind `cause`. The answer shows those of the worst risk."""
-    script_line: Hidden[int] = 0
+    script_line: int = 0
     """The line of the user's script that causes the risk; 0 if no single line does."""
-    topic: Hidden[RiskTopic] = RiskTopic.OTHER
-    origin: Hidden[RiskOrigin | None] = None
+    topic: RiskTopic = RiskTopic.OTHER
+    origin: RiskOrigin | None = None
     """The object written by the change that causes the risk; None if no single one does."""
-    affected_objects: Hidden[tuple[ObjectName, ...]] = ()
+    affected_objects: tuple[ObjectName, ...] = ()
     """The objects that a risk without a workload concerns, such as deleted claims."""
 
-    change_part: Hidden[Owner | str] = ""
+    change_part: Owner | str = ""
     """The part of the change in which the risk was found.
 
     It is the workload of a rollout, or `DRAIN`, or empty for neither.
     """
-    namespace_deletion_clause: Hidden[str] = ""
+    namespace_deletion_clause: str = ""
     """A clause on the deletion of a namespace, if the risk is a part of that; else empty.
 
     The answer then begins with this clause.
     """
-    refused_fields: Hidden[tuple[tuple[ObjectName, str], ...]] = ()
+    refused_fields: tuple[tuple[ObjectName, str], ...] = ()
     """The objects that the API server refuses, each with its field, if that is the risk."""
-    says_is_down: Hidden[bool] = False
+    says_is_down: bool = False
     """Whether `clause` says that a stuck rollout leaves the workload with no Ready pod."""
-    shared_cause: Hidden[str] = ""
+    shared_cause: str = ""
     """A shorter `cause` that other workloads can share, without pod and node; may be empty."""
-    subject: Hidden[RiskSubject | None] = None
+    subject: RiskSubject | None = None
     """What tells the risk from others with its code and workload.
 
     A risk needs one if it has no workload, or if its code is SIDE_EFFECT or UNDONE.
     """
-    has_origin_text: Hidden[bool] = False
+    has_origin_text: bool = False
     """Whether the risk and its origin say the same, so that their texts change together."""
 
     @classmethod
@@ -348,7 +346,7 @@ class Risk(Record):
             self, clause=origin.headline, cause=origin.label, rows=origin.rows, origin=origin
         )
 
-    @published
+    @property
     def verdict(self) -> Verdict:
         """The verdict that this risk alone gives."""
         if self.is_mild:
@@ -357,7 +355,7 @@ class Risk(Record):
             return Verdict.STUCK  # the link is that of a probe, so no new pod becomes Ready
         return _VERDICT_BY_CODE.get(self.code, Verdict.CAUTION)
 
-    @published
+    @property
     def objects(self) -> tuple[ObjectName, ...]:
         """The objects that it concerns. `--accept CODE=KIND/NAMESPACE/NAME` must name them all."""
         if self.affected_objects:
@@ -365,7 +363,7 @@ class Risk(Record):
         name = self.workload or (self.origin and self.origin.object)
         return (name,) if name else ()
 
-    @published
+    @property
     def message(self) -> str:
         """What happens, and why. If there are many risks, only the worst have a cause."""
         return f"{self.clause}: {self.cause}" if self.cause else self.clause
@@ -415,16 +413,16 @@ class Doubt(Record):
     """Something that was not read or is not simulated, and that could hide a risk."""
 
     message: str
-    subject: Hidden[DoubtSubject]
+    subject: DoubtSubject
     """What tells the doubt from others with its code and objects."""
-    is_about_outcome: Hidden[bool] = True
+    is_about_outcome: bool = True
     """True if it is unknown whether the change completes; False if only its safety is unknown."""
-    rows: Hidden[tuple[Row, ...]] = ()
+    rows: tuple[Row, ...] = ()
     """Labelled lines with the facts behind the doubt."""
-    script_line: Hidden[int] = 0
+    script_line: int = 0
     """The line of the user's script that the doubt is about; 0 if there is no single one."""
-    topic: Hidden[RiskTopic] = RiskTopic.OTHER
-    origin: Hidden[RiskOrigin | None] = None
+    topic: RiskTopic = RiskTopic.OTHER
+    origin: RiskOrigin | None = None
     """The object written by the change that the doubt is about; None if there is no single one."""
     code: DoubtCode = DoubtCode.NOT_SIMULATED
     objects: tuple[ObjectName, ...] = ()

@@ -2,13 +2,11 @@
 
 `ScaleUpReport` wraps the *forecast*, which kschedx's model of Karpenter or Cluster Autoscaler has
 computed, and puts it into words. If the real autoscaler has sent an event that says otherwise, the
-event wins. JSON output has the report as `scaleUp`, with its `@published` properties and without
-its `Hidden` fields. An *obstacle* is a limit or a failure that stops a suitable group.
+event wins. An *obstacle* is a limit or a failure that stops a suitable group.
 """
 
 from collections.abc import Mapping
 
-from kschedx.base.published import Hidden, published
 from kschedx.base.record import Record, field
 from kschedx.base.words import format_count, join_names
 from kschedx.diagnosis.autoscaling.reasons import describe_reason
@@ -35,27 +33,27 @@ class ScaleUpEvent(Record):
     """What the event says that the autoscaler did, such as "has failed to add a node"."""
     adds: bool
     """Whether the event says that a node is on its way."""
-    short_message: Hidden[str] = ""
+    short_message: str = ""
     """A shorter `message` that does not quote the event; empty if `message` is to be used."""
-    event_to_quote: Hidden[ReportedMessage | None] = None
+    event_to_quote: ReportedMessage | None = None
     """The part of the event that is about the pod's pools, if its words are worth quoting."""
-    obstacle: Hidden[Obstacle | None] = None
+    obstacle: Obstacle | None = None
     """The limit or failure that the event reports; None if it reports neither."""
-    unmet_requirements_text: Hidden[str] = ""
+    unmet_requirements_text: str = ""
     """The pod's requirements that no node group meets, such as "volume and node selector"."""
-    taint_text: Hidden[str] = ""
+    taint_text: str = ""
     """Words such as "the taint gpu=true" or "a taint", if taints are the only reason to decline."""
-    taint_key: Hidden[str] = ""
+    taint_key: str = ""
     """The key of the first taint that the event names; empty if it names none."""
-    reports_selector_mismatch: Hidden[bool] = False
+    reports_selector_mismatch: bool = False
     """Whether the event says that a node group does not match the pod's node selector."""
-    is_cluster_limit: Hidden[bool] = False
+    is_cluster_limit: bool = False
     """Whether the obstacle is a limit for the whole cluster, not the maximum of one node group."""
-    unsuitable_groups: Hidden[int] = 0
+    unsuitable_groups: int = 0
     """A lower bound on the number of node groups that the event calls unsuitable for the pod."""
-    may_be_limit: Hidden[bool] = False
+    may_be_limit: bool = False
     """Whether the event reports a group at its maximum, which may or may not be the pod's group."""
-    is_repeated: Hidden[bool] = False
+    is_repeated: bool = False
     """Whether the autoscaler has announced a node again and again, and the pod has got none."""
 
 
@@ -88,22 +86,22 @@ class GroupReport(Record):
 class ScaleUpReport(Record):
     """The expected reaction of the cluster's autoscaler to a pod that fits no node."""
 
-    forecast: Hidden[ScaleUp]
+    forecast: ScaleUp
     """What kschedx's model of the autoscaler would do for the pod."""
     event: ScaleUpEvent | None = None
-    """The autoscaler's event on the pod, if it corrects or adds to the prediction; else null."""
-    is_overdue: Hidden[bool] = False
+    """The autoscaler's event on the pod, if it corrects or adds to the prediction; else None."""
+    is_overdue: bool = False
     """Whether the autoscaler should have begun to add `node` long ago."""
-    remarks: Hidden[tuple[str, ...]] = ()
+    remarks: tuple[str, ...] = ()
     """The notes that come from events and from the search for fixes."""
-    remedies: Hidden[Mapping[str, str]] = field(default_factory=dict)
+    remedies: Mapping[str, str] = field(default_factory=dict)
     """For each group's name, the change that would make that group add a node."""
-    failure_event: Hidden[ReportedMessage | None] = None
+    failure_event: ReportedMessage | None = None
     """The event that says why the autoscaler has failed or declined; None if none says more."""
-    covered_events: Hidden[tuple[Origin | None, ...]] = ()
+    covered_events: tuple[Origin | None, ...] = ()
     """The events that the report already covers, so that the answer does not quote them again."""
 
-    @published
+    @property
     def autoscaler(self) -> str:
         """The autoscaler's name: "Karpenter" or "Cluster Autoscaler"."""
         return self.forecast.autoscaler
@@ -113,14 +111,14 @@ class ScaleUpReport(Record):
         """The autoscaler's term for a group of nodes."""
         return "NodePool" if self.autoscaler == KARPENTER else "node group"
 
-    @published
+    @property
     def reported(self) -> bool:
         """Whether the snapshot shows which node groups the autoscaler may scale up."""
         return self.forecast.knows_groups
 
-    @published
+    @property
     def node(self) -> NewNode | None:
-        """The node that the autoscaler would add; null if it adds none, or if that is unknown."""
+        """The node that the autoscaler would add; None if it adds none, or if that is unknown."""
         if (node := self.forecast.expected_node) is None:
             return None
         group = f"{self.group_noun} {join_names(node.pools, 'or')}"
@@ -128,12 +126,12 @@ class ScaleUpReport(Record):
             group, node.instance_types, node.price, node.other_pod_keys, _name_starting_node(node)
         )
 
-    @published
+    @property
     def trouble(self) -> str:
         """The reason why the new node may never run the pod; usually empty."""
         return describe_reason(self.forecast.new_node_problem)
 
-    @published
+    @property
     def answers(self) -> tuple[GroupReport, ...]:
         """The result for each NodePool or node group, the pod's own first; empty with a node."""
         in_order = sorted(self.forecast.group_answers, key=lambda answer: not answer.is_target_pool)
@@ -143,12 +141,12 @@ class ScaleUpReport(Record):
         remedy = self.remedies.get(answer.name) or describe_reason(answer.remedy)
         return GroupReport(answer.name, describe_reason(answer.reason), answer.is_decided, remedy)
 
-    @published
+    @property
     def reason(self) -> str:
         """The reason why the autoscaler considers no group at all for the pod; usually empty."""
         return describe_reason(self.forecast.pod_ignored_reason)
 
-    @published
+    @property
     def notes(self) -> tuple[str, ...]:
         """Notes on the data behind this prediction, and on autoscaler messages that may mislead."""
         other = (
@@ -160,9 +158,9 @@ class ScaleUpReport(Record):
             filter(None, (*map(describe_reason, self.forecast.notes), other, *self.remarks))
         )
 
-    @published
+    @property
     def adds(self) -> bool | None:
-        """Whether the autoscaler would add a node that runs the pod; null if that is uncertain."""
+        """Whether the autoscaler would add a node that runs the pod; None if that is uncertain."""
         return self.forecast.adds_node if self.event is None else self.event.adds
 
     @property
@@ -244,7 +242,7 @@ class ScaleUpReport(Record):
             text += f", together with {format_count(len(node.other_pod_keys), 'other pod')}"
         return text
 
-    @published
+    @property
     def message(self) -> str:
         """One sentence that says whether the autoscaler would add a node."""
         # `adds` is None if the outcome is uncertain, as when the new node may never join.

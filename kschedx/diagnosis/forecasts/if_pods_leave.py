@@ -5,8 +5,7 @@ computes the scheduler's decision again for a copy of the cluster that lacks som
 terminating ones, the old pods of the pod's own rollout, or pods of lower priority that a person
 could delete. An `Attempt` is the result of one such scheduling cycle, and its `best_nodes` are the
 best nodes that fit. Its `pre_enqueue_rejection` is set if the scheduler does not try the pod, as
-with a gate, and its `prefilter_rejection` if it rejects the pod before any node is checked. The
-docstrings of the result classes are published in the JSON schemas.
+with a gate, and its `prefilter_rejection` if it rejects the pod before any node is checked.
 """
 
 from __future__ import annotations
@@ -16,7 +15,6 @@ from collections import Counter
 from collections.abc import Callable, Iterator, Mapping
 from typing import Final, NamedTuple
 
-from kschedx.base.published import Hidden, NodeNames, published
 from kschedx.base.record import Record, field, replace
 from kschedx.base.words import format_count, inflect, join_names
 from kschedx.base.work import extra_work_limit
@@ -102,7 +100,7 @@ class PreemptionSummary(Record):
     verdict: PreemptionVerdict
     why_not: str = ""
     """The scheduler's reason why preemption is not possible, or the rules that were not checked."""
-    nodes: NodeNames = ()
+    nodes: tuple[str, ...] = ()
     """Names of the best nodes on which to evict pods. If they tie, the scheduler may choose any."""
     victims: tuple[Victim, ...] = ()
     """The pods that preemption would evict on the first of `nodes`, most important first."""
@@ -120,7 +118,7 @@ class PreemptionSummary(Record):
     still_rejected: Mapping[str, int] = field(default_factory=dict)
     """The number of nodes for each cause that remains if all lower-priority pods are evicted."""
 
-    @published
+    @property
     def message(self) -> str:
         """The result of the preemption dry run, in one sentence."""
         match self.verdict:
@@ -225,7 +223,7 @@ class AfterTerminating(Record):
     """A what-if result: the pod fits once the pods that are already terminating are gone."""
 
     pods: tuple[TerminatingPod, ...]
-    nodes: NodeNames
+    nodes: tuple[str, ...]
     """The node that the pod gets afterwards; several if the scheduler may choose any of them."""
 
 
@@ -241,12 +239,12 @@ class Deadlock(Record):
     """The Deployment's `maxUnavailable` as a number of pods, rounded as its controller does."""
     pods: tuple[PodReference, ...]
     """The Deployment's running pods of older revisions."""
-    nodes: NodeNames
+    nodes: tuple[str, ...]
     """The node that the pod would get without the older pods; several if they tie."""
-    because: Hidden[str] = ""
+    because: str = ""
     """A clause on why the older pods stay, such as "as step 2 requires"; empty for the limit."""
 
-    @published
+    @property
     def message(self) -> str:
         """The rollout deadlock, described in one sentence."""
         older = inflect(len(self.pods), "pod", "pods")
@@ -258,7 +256,7 @@ class Deadlock(Record):
             f"{self.workload.name} keeps until it is Ready ({self.because or limit})"
         )
 
-    @published
+    @property
     def command(self) -> str:
         """The kschedx command that simulates the rollout step by step."""
         return _rollout_command(self.workload)
@@ -272,18 +270,18 @@ class Outdated(Record):
     revision: str
     current_revision: str
     """The revision that the pod gets if it is recreated."""
-    nodes: NodeNames
+    nodes: tuple[str, ...]
     """The node that the recreated pod would get; several if they tie."""
     rollout_completes: bool
     """Whether the whole rollout completes once the pod is recreated."""
     partition: int = 0
     """The StatefulSet's partition, if that keeps the pod at the old revision; otherwise 0."""
-    index: Hidden[int] = 0
+    index: int = 0
     """The pod's place among the replicas, which is the highest partition that updates it."""
-    pods: Hidden[tuple[str, ...]] = ()
+    pods: tuple[str, ...] = ()
     """The pod and the other waiting pods of its revision, which the simulation has recreated."""
 
-    @published
+    @property
     def message(self) -> str:
         """One sentence on why the pod keeps its old revision, and where the new one would fit."""
         if self.partition:
@@ -298,7 +296,7 @@ class Outdated(Record):
             f"{join_names(self.nodes, 'or')}, only once it is Ready or deleted"
         )
 
-    @published
+    @property
     def command(self) -> str:
         """The kschedx command that simulates the rollout step by step."""
         return _rollout_command(self.workload)
@@ -314,7 +312,7 @@ class ByHand(Record):
 
     pods: tuple[str, ...]
     """The pods ("namespace/name") that would have to be deleted."""
-    nodes: NodeNames
+    nodes: tuple[str, ...]
     """The node that the pod would get after the deletions; several if they tie."""
     near: tuple[str, ...] = ()
     """The pods that satisfy the pending pod's required pod affinity on the node.
@@ -324,7 +322,7 @@ class ByHand(Record):
 
     @classmethod
     def of(
-        cls, pods: tuple[str, ...], nodes: NodeNames, attempt: Attempt, cluster: ClusterView
+        cls, pods: tuple[str, ...], nodes: tuple[str, ...], attempt: Attempt, cluster: ClusterView
     ) -> ByHand:
         """Create the result, and fill in `near` for the first of the `nodes`."""
         partners = preempted_affinity_partners(attempt, cluster)
@@ -333,15 +331,15 @@ class ByHand(Record):
 
 
 class WhatIf(Record):
-    """Results of scheduling the pod without certain other pods; each is null if not applicable."""
+    """Results of scheduling the pod without certain other pods; each is None if not applicable."""
 
     after_terminating: AfterTerminating | None = None
     deadlock: Deadlock | None = None
     outdated: Outdated | None = None
     by_hand: ByHand | None = None
-    preempts_on: Hidden[tuple[str, ...]] = ()
+    preempts_on: tuple[str, ...] = ()
     """The cordoned or unhealthy nodes on which the pod would preempt, once they have recovered."""
-    fits_on: Hidden[tuple[str, ...]] = ()
+    fits_on: tuple[str, ...] = ()
     """Unhealthy nodes that the pod fits once they recover, and have stopped their old pods."""
 
     @property

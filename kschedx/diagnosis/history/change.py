@@ -8,7 +8,6 @@ kschedx can test whether the pod would run without it.
 import enum
 from typing import Any, Final, Self
 
-from kschedx.base.published import Hidden, NodeNames, published
 from kschedx.base.record import Record, replace
 from kschedx.model.api.meta import Object
 from kschedx.model.api.node import Node
@@ -51,24 +50,24 @@ class RecentChange(Record):
     code: ChangeCode
     object: ObjectName
     """The changed object; the first, if several nodes were changed alike."""
-    subject_text: Hidden[str]
+    subject_text: str
     """The subject of `message`, such as "Deployment ops/crawler"."""
-    action_text: Hidden[str]
+    action_text: str
     """The rest of `message`, such as "grew from 3 to 8 replicas"."""
     time: str | None = None
-    """When it was made; null unless that is certain."""
+    """When it was made; None unless that is certain."""
     manager: str = ""
     """The program that made it, as managedFields name it; empty unless that is certain."""
-    nodes: NodeNames = ()
+    nodes: tuple[str, ...] = ()
     """All nodes that were changed alike, or the node on which a place was taken."""
     suffices: bool = False
     """Whether the pod would be admitted, or fit, without this change alone."""
-    age_text: Hidden[str] = ""
+    age_text: str = ""
     """Words such as "about 5h ago"."""
     autoscaler: str = ""
     """For a growth, the autoscaler of pods behind it, with its measure and target; or empty."""
 
-    @published
+    @property
     def message(self) -> str:
         """The change as a clause, such as "Deployment ops/crawler grew from 3 to 8 replicas"."""
         return f"{self.subject_text} {self.action_text}"

@@ -3,8 +3,7 @@
 A diagnosis says what blocks a pod: "it needs a volume". A lead adds why that lasts: "the
 provisioner keeps crashing". The component that should provide what the pod needs is called its
 "actor". A broken actor is diagnosed in turn, so leads form a chain through `because`: actor, its
-diagnosis, the next actor. The "headline" is an answer's first sentence, and `Hidden` fields are
-left out of JSON.
+diagnosis, the next actor. The "headline" is an answer's first sentence.
 """
 
 from __future__ import annotations
@@ -12,7 +11,6 @@ from __future__ import annotations
 from functools import cached_property
 from typing import TYPE_CHECKING
 
-from kschedx.base.published import Hidden, published
 from kschedx.base.record import Record, replace
 from kschedx.diagnosis.forecasts.outlook import Outlook
 from kschedx.diagnosis.leads.certainty import Certainty
@@ -57,22 +55,22 @@ class Lead(Record):
     because: tuple[Lead, ...] = ()
     """The leads behind this one."""
     need: NeedKind | None = None
-    """What the subject should provide; null if the lead comes from a comparison or a Warning."""
+    """What the subject should provide; None if the lead comes from a comparison or a Warning."""
     source: Origin | None = None
-    """The field that reports `message`; null if it is derived."""
-    rows: Hidden[tuple[Row, ...]] = ()
+    """The field that reports `message`; None if it is derived."""
+    rows: tuple[Row, ...] = ()
     """The lines that the lead adds to the answer. Without any, only --details lists the lead."""
-    is_in_headline: Hidden[bool] = False
+    is_in_headline: bool = False
     """Whether the lead is sure and important enough for the answer's first sentence."""
-    subject_key: Hidden[str] = ""
+    subject_key: str = ""
     """The subject as "namespace/name", if it is a pod or can own pods."""
-    need_clause: Hidden[str] = ""
+    need_clause: str = ""
     """The clause that stands for the diagnosis in the headline, such as "it needs a new node"."""
-    outlook: Hidden[Outlook | None] = None
+    outlook: Outlook | None = None
     """What happens if nobody acts. It replaces the outlook of the diagnosis."""
-    facts: Hidden[LeadFacts | None] = None
+    facts: LeadFacts | None = None
     """The objects that the lead is about; None for a mere remark, which calls for no action."""
-    state_text: Hidden[str] = ""
+    state_text: str = ""
     """`message` without its subject, such as "keeps crashing".
 
     It is set only if the actor has the same name as the need, as an autoscaler does.
@@ -82,7 +80,7 @@ class Lead(Record):
     def statement(self) -> Statement:
         return Statement(self.message, self.source)
 
-    @published
+    @property
     def kind(self) -> StatementKind:
         """What `message` rests on. `certainty` says whether it has to do with the diagnosis."""
         return self.statement.kind

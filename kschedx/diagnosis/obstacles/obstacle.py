@@ -3,7 +3,6 @@
 import enum
 from typing import Final
 
-from kschedx.base.published import Hidden
 from kschedx.base.record import Record
 from kschedx.model.api.saved_facts import RequiredObject
 from kschedx.model.cluster.wording.references import ObjectName
@@ -35,7 +34,7 @@ class BlamedChange(Record):
     """Who changes what, such as "the command changes serviceAccountName from app to ap"."""
     line: int = 0
     """The line of the script that makes the change; 0 if it does not come from a script."""
-    action_text: Hidden[str] = ""
+    action_text: str = ""
     """`message` without its subject and its time."""
 
 
@@ -49,9 +48,9 @@ class PodObstacle(Record):
     """A clause on what stops the pod."""
     culprit: tuple[BlamedChange, ...] = ()
     """The changes without which this obstacle is gone; empty if none was found."""
-    assumption_text: Hidden[str] = ""
+    assumption_text: str = ""
     """What is assumed of the obstacle before, such as "even with a toleration"; else empty."""
-    blamed_template_parts: Hidden[tuple[TemplatePart, ...]] = ()
+    blamed_template_parts: tuple[TemplatePart, ...] = ()
     """The parts of the pod's own template that are in `culprit`."""
-    missing_object: Hidden[RequiredObject | None] = None
+    missing_object: RequiredObject | None = None
     """The ConfigMap, Secret or key that the pod lacks, if that can be provided; otherwise None."""

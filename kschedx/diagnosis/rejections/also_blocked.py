@@ -10,7 +10,6 @@ from collections.abc import Iterator
 from typing import Final
 
 from kschedx.base.deferred import ByClass, entry_for_class
-from kschedx.base.published import NodeNames, published
 from kschedx.base.record import Record, replace
 from kschedx.base.words import format_all_nodes, format_count, inflect, join_names
 from kschedx.diagnosis.rejections.blockers import (
@@ -81,7 +80,7 @@ class AlsoBlocked(Record):
     problems are fixed too.
     """
     node_count: int
-    feasible: NodeNames = ()
+    feasible: tuple[str, ...] = ()
     """Names of the nodes that the pod would fit."""
     refusing_count: int = 0
     """The number of nodes that would still reject the pod, not counting unchecked nodes."""
@@ -93,7 +92,7 @@ class AlsoBlocked(Record):
     nodes: tuple[NodeResult, ...] = ()
     """The result for each node if --nodes is given; otherwise empty."""
 
-    @published
+    @property
     def message(self) -> str:
         """The result in one sentence, such as "once the claim is bound, n1 would fit"."""
         return f"{self.condition}, {'; '.join(self._outcome_clauses())}"

@@ -10,9 +10,8 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import filterfalse, islice
-from typing import Final, NamedTuple
+from typing import Any, Final, NamedTuple
 
-from kschedx.base.published import Facts, Hidden, NodeNames
 from kschedx.base.record import Record, field, replace
 from kschedx.base.words import format_count, join_names
 from kschedx.diagnosis.resources.room import NodeRoom, node_usage
@@ -42,9 +41,9 @@ class ReportedCause(Record):
     message: str
     outcome: FilterResult
     """Whether evictions might remove this cause ("unschedulable") or cannot ("unresolvable")."""
-    facts: Facts = field(default_factory=dict)
+    facts: Mapping[str, Any] = field(default_factory=dict)
     """The numbers and names in the message. Cpu is in millicores, all else in whole units."""
-    clauses: Hidden[tuple[str, ...]] = ()
+    clauses: tuple[str, ...] = ()
     """The independent clauses of `message`."""
 
     @classmethod
@@ -72,11 +71,11 @@ class Blocker(Record):
     """One cause and the nodes that it blocks. A node is listed under each of its causes."""
 
     subject: str
-    nodes: NodeNames
+    nodes: tuple[str, ...]
     """Names of the nodes that this cause blocks, in the cluster's node order."""
-    alone: NodeNames
+    alone: tuple[str, ...]
     """Names of the nodes that are blocked by this cause and no other."""
-    evictable: NodeNames
+    evictable: tuple[str, ...]
     """Names of the blocked nodes where evicting pods might let the pod fit."""
     checked: bool
     """Whether kschedx could check the rule behind this cause on at least one of the nodes."""
@@ -87,10 +86,10 @@ class Blocker(Record):
     short_by: int | None
     """The amount that is missing on the node where the pod comes closest to fitting.
 
-    Amounts of cpu are in millicores, and other amounts are in whole units. Null if the cause has no
+    Amounts of cpu are in millicores, and other amounts are in whole units. None if the cause has no
     amount, such as a taint.
     """
-    details: Hidden[tuple[Detail, ...]]
+    details: tuple[Detail, ...]
     """The blocked nodes, grouped by the details of the cause.
 
     The largest group comes first. If the cause is a lack of devices, the group that is closest to
@@ -121,7 +120,7 @@ class Combination(Record):
 
     subjects: tuple[str, ...]
     """The short labels of the causes, in plugin order."""
-    nodes: NodeNames
+    nodes: tuple[str, ...]
 
 
 class NodeResult(Record):
@@ -131,7 +130,7 @@ class NodeResult(Record):
     fits: bool
     causes: tuple[ReportedCause, ...] = ()
     score: int | None = None
-    """The node's total weighted score; null if the scheduler does not score the node."""
+    """The node's total weighted score; None if the scheduler does not score the node."""
     room: tuple[NodeRoom, ...] = ()
 
 

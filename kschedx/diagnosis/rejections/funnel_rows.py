@@ -12,7 +12,6 @@ from functools import partial
 from typing import Any, Final, NamedTuple, Self
 
 from kschedx.base.deferred import ByClass, inherited_entry
-from kschedx.base.published import Hidden, NodeNames
 from kschedx.base.record import Record, replace
 from kschedx.base.words import capitalized, format_count, inflect, join_few_names
 from kschedx.diagnosis.evidence import Evidence
@@ -69,7 +68,7 @@ class ClosestNode(Record):
     """The amount that is neither requested nor reserved for a nominated pod."""
     holders: tuple[Holder, ...]
     """The largest users of the resource. If there are many, the last entry sums up the rest."""
-    unit: Hidden[Unit]
+    unit: Unit
 
     @classmethod
     def of(cls, node: str, resource: str, evidence: Evidence) -> Self:
@@ -166,12 +165,12 @@ class FunnelRow(Record):
     """What is wrong with the nodes, such as "are cordoned" in "3 nodes are cordoned"."""
     permanent: bool
     """Whether the pod can never use these nodes, whatever their state and their other pods."""
-    nodes: NodeNames
+    nodes: tuple[str, ...]
     pools: tuple[str, ...] = ()
     """The pools of these nodes, the one with the most of them first."""
     is_foreign: bool = False
     """Whether the row sums up the pools that the pod is not meant for."""
-    nodes_text: Hidden[str] = ""
+    nodes_text: str = ""
     """The nodes in the terms of a large cluster, such as "pool general"; empty in a small one."""
 
 

@@ -9,7 +9,6 @@ import enum
 from collections.abc import Iterable, Iterator
 from typing import Final
 
-from kschedx.base.published import published
 from kschedx.base.record import Record, replace
 from kschedx.base.words import join_names
 from kschedx.diagnosis.forecasts.if_pods_leave import Victim, victims_of
@@ -65,7 +64,7 @@ class PodOnNode(Record):
     error: str = ""
     """The scheduler's error message if it fails, in which case no rule is checked."""
 
-    @published
+    @property
     def message(self) -> str:
         """One sentence that says whether the pod fits the node."""
         if self.error:

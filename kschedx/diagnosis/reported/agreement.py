@@ -12,7 +12,6 @@ from collections.abc import Callable, Iterator, Mapping
 from typing import Final, Self
 
 from kschedx.base.lazy_regex import lazy_compile
-from kschedx.base.published import Hidden
 from kschedx.base.record import Record
 from kschedx.base.words import join_names
 from kschedx.model.api.pod import Pod, PodCondition
@@ -43,7 +42,7 @@ class Agreement(Record):
     """The time at which the pod was first marked unschedulable; empty if unknown."""
     difference: str = ""
     """The first difference between the messages, or the reason why they cannot be compared."""
-    has_same_reasons: Hidden[bool] = False
+    has_same_reasons: bool = False
     """Whether the real and the simulated scheduler messages differ but give the same reasons.
 
     They then differ only in wording, or in the "preemption: ..." part at the end.

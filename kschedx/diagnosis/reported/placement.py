@@ -8,7 +8,6 @@ kubelet has refused, as with the reason OutOfcpu.
 from collections.abc import Iterable, Iterator, Sequence
 
 from kschedx.base.credentials import without_credentials
-from kschedx.base.published import Hidden, published
 from kschedx.base.record import Record
 from kschedx.diagnosis.rejections.blockers import ReportedCause
 from kschedx.diagnosis.topic import Topic, TopicParagraph
@@ -45,10 +44,10 @@ class Placement(Record):
     """Messages from the pod's status that explain why the pod is not ready."""
     volumes: tuple[AttachedElsewhere, ...] = ()
     """Volumes that keep the pod from starting, because they are attached to other nodes."""
-    progress: Hidden[StartProgress | None] = None
+    progress: StartProgress | None = None
     """How far the kubelet has got; None unless the pod is Pending and not being deleted."""
 
-    @published
+    @property
     def stuck(self) -> bool:
         """Whether the pod is still Pending, and is not simply starting."""
         if self.progress is None:
@@ -81,7 +80,7 @@ class Nomination(Record):
     victims: tuple[TerminatingPod, ...] = ()
     """The lower-priority pods that are terminating on the nominated node."""
     fits_after: bool | None = None
-    """Whether the pod fits that node once its terminating pods are gone; null if it has none."""
+    """Whether the pod fits that node once its terminating pods are gone; None if it has none."""
     then: tuple[ReportedCause, ...] = ()
     """The causes that would keep the pod off that node after its terminating pods are gone."""
 
@@ -144,7 +143,7 @@ class RejectedPods(Record):
     """The pods as "namespace/name", the newest first."""
     workloads: tuple[str, ...]
     nodes: tuple[str, ...]
-    owners: Hidden[tuple[ObjectName, ...]] = ()
+    owners: tuple[ObjectName, ...] = ()
     """The pods' workloads, as an overview names them."""
 
 

@@ -11,7 +11,6 @@ from collections.abc import Iterator
 from functools import partial
 from typing import Final
 
-from kschedx.base.published import Hidden
 from kschedx.base.record import Record
 from kschedx.base.words import Paragraph, format_count, join_few_names, quoted
 from kschedx.diagnosis.reported.agreement import parse_fit_error
@@ -78,9 +77,9 @@ class RecordedMessage(Record):
     """The reasons in the message, starting with the one that excludes the most nodes."""
     preemption: str
     """The message's part about preemption, in plain words; may be empty."""
-    is_daemon: Hidden[bool] = False
+    is_daemon: bool = False
     """Whether the pod belongs to a DaemonSet, which ties it to one node by its node affinity."""
-    only_control_plane_is_cordoned: Hidden[bool] = False
+    only_control_plane_is_cordoned: bool = False
     """Whether the input has the cordoned nodes, and all of them belong to the control plane."""
 
     def rank(self, reason: RecordedReason) -> int:

@@ -11,7 +11,6 @@ from collections.abc import Iterator
 from functools import partial
 from typing import Final
 
-from kschedx.base.published import published
 from kschedx.base.record import Record, replace
 from kschedx.model.api.pod import Container, Pod, PodSpec, ResourceRequirements
 from kschedx.model.api.policy import LimitRange
@@ -180,7 +179,7 @@ class Fragmentation(Record):
     """The node with the largest free amount of the resource."""
     node_count: int
 
-    @published
+    @property
     def message(self) -> str:
         """The needed and the free amounts of the resource, in one sentence."""
         total = self.free_in_total

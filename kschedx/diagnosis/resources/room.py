@@ -7,7 +7,6 @@ scheduler counts them, and not measured usage.
 
 from __future__ import annotations
 
-from kschedx.base.published import published
 from kschedx.base.record import Record
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.quantity import PODS
@@ -33,12 +32,12 @@ class NodeRoom(Record):
     reserved: int = 0
     """The amount that is reserved on the node for nominated pods."""
 
-    @published
+    @property
     def free(self) -> int:
         """The node's unrequested amount; negative if its pods request more than is allocatable."""
         return self.allocatable - self.used
 
-    @published
+    @property
     def short_by(self) -> int:
         return max(0, self.need - self.free) if self.need else 0
 

@@ -5,7 +5,6 @@ When `kschedx check` reports a problem, it quotes the line at fault. A rule name
 `ManifestField`.
 """
 
-from kschedx.base.published import Hidden
 from kschedx.base.record import Record
 from kschedx.model.snapshot.snapshot import Source
 
@@ -40,20 +39,20 @@ class ManifestField(Record):
     """The position at which the field's key begins."""
     template: str
     """The Helm template that the object was rendered from; empty if the input names none."""
-    text_before: Hidden[str]
+    text_before: str
     """The text to the left of the field on the same line. Omitted parts are shown as "..."."""
-    text: Hidden[str]
+    text: str
     """The key, and the value if that is a scalar on the same line."""
-    text_after: Hidden[str]
+    text_after: str
     """The text to the right of the field on the same line. Omitted parts are shown as "..."."""
-    line: Hidden[int]
+    line: int
     """The line number to print beside the quoted field.
 
     It is 0 if `place` points to another file than the quoted text, as with --stdin-filename.
     """
-    value: Hidden[str] = ""
+    value: str = ""
     """The value if it is a scalar; else empty."""
-    path_segments: Hidden[Address] = ()
+    path_segments: Address = ()
     """The same path as `path`, as a tuple of keys and indexes."""
-    object: Hidden[tuple[str, str, str]] = ("", "", "")
+    object: tuple[str, str, str] = ("", "", "")
     """The kind, namespace and name of the object that has the field."""

@@ -1,29 +1,30 @@
 """Renders any report as JSON. The fields of the report's classes become the JSON keys.
 
-Keys are in camelCase. The markers of `kschedx.base.published` make exceptions: a `Hidden` field is
+Keys are in camelCase. The markers of `kschedx.output.markers` make exceptions: a `Hidden` field is
 left out, a `@published` property is included, and a list of `NodeNames` is cut and gets a count.
-A fix is written by `fix_json`.
+A record from outside `output` is written in its published form, and is refused if it has none.
 """
 
 import enum
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from fractions import Fraction
 from functools import cache
 from typing import Any, Final, NamedTuple, get_type_hints
 
 import msgspec
 
-from kschedx.advice.fix import Fix
-from kschedx.base.published import HIDDEN, NAMED, SHORTENED, published
-from kschedx.base.record import Record
+from kschedx.base.record import Record, asdict
 from kschedx.base.words import printable_json
-from kschedx.output.render.fix_json import fix_json
+from kschedx.output.markers import HIDDEN, NAMED, SHORTENED, published
+from kschedx.output.published.forms import form_for
 
 API_VERSION: Final = "kschedx.io/v1"
 WHAT_IF_KEY: Final = "whatIf"
 MAX_NODE_NAMES: Final = 20
 """Maximum number of node names that a list in JSON shows. The full count is always included."""
 _JSON_SCALAR_TYPES: Final = frozenset({str, int, float, bool, type(None)})
+
+type _RecordConverter = Callable[[Any], dict[str, Any]]
 
 
 def render_json(report: object, what_if: Record | None = None) -> str:
@@ -38,8 +39,8 @@ def report_to_dict(report: object, what_if: Record | None = None) -> dict[str, A
     `what_if` has the changes of the cluster that the report assumes; None for the real cluster.
     """
     head = {"apiVersion": API_VERSION, "kind": type(report).__name__}
-    assumed = {} if what_if is None else {WHAT_IF_KEY: _convert(what_if)}
-    return {**head, **assumed, **_convert(report)}
+    assumed = {} if what_if is None else {WHAT_IF_KEY: _convert_record(what_if)}
+    return {**head, **assumed, **_convert_record(report)}
 
 
 class PublishedField(NamedTuple):
@@ -50,7 +51,7 @@ class PublishedField(NamedTuple):
     key: str
     """The JSON key, such as "nodeCount"."""
     marker: str
-    """One of the markers in kschedx.base.published, such as SHORTENED; "" for none."""
+    """One of the markers in kschedx.output.markers, such as SHORTENED; "" for none."""
 
 
 @cache
@@ -92,33 +93,33 @@ def count_key(key: str) -> str:
     return f"{key.removesuffix('s')}Count"
 
 
-def _convert(value: Any) -> Any:
+def _convert(value: Any, convert_record: _RecordConverter) -> Any:
     """Convert any part of a report into dicts, lists and JSON scalars."""
     kind = type(value)
     if kind in _JSON_SCALAR_TYPES:
         return value
     if issubclass(kind, Record):
-        return _convert_record(value)
+        return convert_record(value)
     if isinstance(value, enum.Enum):
         return code(value)
     if isinstance(value, str):  # a subclass, such as a CommandLine
         return str(value)
     if isinstance(value, Mapping):
-        return {str(key): _convert(item) for key, item in value.items()}
+        return {str(key): _convert(item, convert_record) for key, item in value.items()}
     if isinstance(value, tuple) and hasattr(value, "_asdict"):  # a named tuple
-        return _convert_mapping(value._asdict())
+        return _convert_mapping(value._asdict(), convert_record)
     if isinstance(value, tuple | list):
-        return [_convert(item) for item in value]
+        return [_convert(item, convert_record) for item in value]
     if isinstance(value, frozenset | set):
-        return sorted(map(_convert, value))
+        return sorted(_convert(item, convert_record) for item in value)
     if isinstance(value, Fraction):
         return round(float(value), 3)
     return value
 
 
 def _convert_record(record: Any) -> dict[str, Any]:
-    if type(record) is Fix:
-        record = fix_json(record)
+    if form := form_for(record.__class__):
+        record = form.convert(record)
     published_values: dict[str, Any] = {}
     for name, key, marker in published_fields(record.__class__):
         value = getattr(record, name)
@@ -126,12 +127,18 @@ def _convert_record(record: Any) -> dict[str, Any]:
             published_values[count_key(key)] = len(value)
             published_values[key] = list(value[:MAX_NODE_NAMES])
         elif marker == NAMED:  # a mapping whose keys are snake_case names
-            published_values[key] = _convert_mapping(value)
+            published_values[key] = _convert_mapping(value, _convert_record_in_facts)
         else:
-            published_values[key] = _convert(value)
+            published_values[key] = _convert(value, _convert_record)
     return published_values
 
 
-def _convert_mapping(values: Mapping[str, Any]) -> dict[str, Any]:
+def _convert_record_in_facts(record: Any) -> dict[str, Any]:
+    """Convert a record among the facts of a cause, which the schemas leave open."""
+    values = record.facts() if hasattr(record, "facts") else asdict(record)
+    return _convert_mapping(values, _convert_record_in_facts)
+
+
+def _convert_mapping(values: Mapping[str, Any], convert_record: _RecordConverter) -> dict[str, Any]:
     """Convert a mapping whose keys are snake_case names, and turn these into camelCase."""
-    return {camel_case(name): _convert(value) for name, value in values.items()}
+    return {camel_case(name): _convert(value, convert_record) for name, value in values.items()}

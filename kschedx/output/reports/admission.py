@@ -6,10 +6,10 @@ and `@published` properties appear in JSON, except for the `Hidden` fields.
 """
 
 from kschedx.advice.fixes import Fixes
-from kschedx.base.published import Hidden, published
 from kschedx.base.record import Record
 from kschedx.base.words import as_sentence_keeping_names, as_sentence_unless_ended
 from kschedx.model.cluster.workloads.ownership import Owner
+from kschedx.output.markers import Hidden, published
 from kschedx.output.reports.explanation import ReportedDiagnosis
 from kschedx.rows.row import Label
 

@@ -7,11 +7,11 @@ them in its footer. The formats that programs read get the `AssumedCluster` of t
 from collections.abc import Sequence
 from typing import Self
 
-from kschedx.base.published import NodeNames, published
 from kschedx.base.record import Record
 from kschedx.base.words import format_count, join_all, join_few_names
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.snapshot.snapshot import Snapshot
+from kschedx.output.markers import NodeNames, published
 
 
 class AssumedCluster(Record):

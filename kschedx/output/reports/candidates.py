@@ -8,10 +8,10 @@ random node. So this module also works out which nodes it may end up choosing.
 from collections.abc import Sequence
 from typing import Final, Self
 
-from kschedx.base.published import Hidden, NodeNames
 from kschedx.base.record import Record
 from kschedx.diagnosis.forecasts.if_pods_leave import Victim, victims_of
 from kschedx.model.cluster.wording.references import PodReference
+from kschedx.output.markers import Hidden, NodeNames
 from kschedx.replay.engine.attempt import PreemptionCandidate
 
 _PRIORITY_OFFSET: Final = 2**31

@@ -14,7 +14,6 @@ from typing import Final, Self
 
 from kschedx.advice.fix import Fix
 from kschedx.advice.fixes import RejectedFix
-from kschedx.base.published import Hidden, published
 from kschedx.base.record import Record, replace
 from kschedx.base.words import capitalized, format_count, inflect, join_all, join_names
 from kschedx.changes.deploy.manifests.plan import describe_deletions
@@ -41,6 +40,7 @@ from kschedx.model.cluster.wording.command_line import (
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.snapshot.field_path import ManifestField
 from kschedx.model.snapshot.snapshot import Source
+from kschedx.output.markers import Hidden, published
 from kschedx.output.reports.report import Report
 from kschedx.replay.simulate.effect import Effect, worst_per_workload
 from kschedx.rows.row import Row
@@ -106,6 +106,31 @@ class Problem(Record, FindingTextMixin):
     effects: tuple[Effect, ...] = ()
     """What happens to the Ready pods of each workload that the changes of these objects touch."""
     assessment: Hidden[Assessment] = Assessment()
+
+    @published
+    def message(self) -> str:
+        """One line that says which objects are affected, what would happen to them, and why."""
+        return super().message
+
+    @published
+    def notes(self) -> tuple[str, ...]:
+        """The rows as plain lines without those of --details, and then the outlook."""
+        return super().notes
+
+    @published
+    def details(self) -> tuple[str, ...]:
+        """The rows that --details adds as plain lines, such as the causes on all nodes."""
+        return super().details
+
+    @published
+    def remedy(self) -> str:
+        """The text of the first fix that no simulation has tested; usually empty."""
+        return super().remedy
+
+    @published
+    def fix(self) -> Fix | None:
+        """The first fix that the author of the manifests can make alone, or else the first fix."""
+        return super().fix
 
     @property
     def field(self) -> ManifestField | None:

@@ -7,11 +7,11 @@ orders, so the drain may be simulated more than once, and the report keeps the w
 
 from kschedx.advice.fix import Fix
 from kschedx.advice.fixes import fix_by_number
-from kschedx.base.published import Hidden
 from kschedx.base.words import MAX_NAMES_LISTED, format_count, join_names
 from kschedx.changes.scenarios.drain.report import DrainOutcome, DrainRun
 from kschedx.changes.scenarios.rollout.report import Search
 from kschedx.model.cluster.nodes.pools import Pool
+from kschedx.output.markers import Hidden
 from kschedx.output.reports.simulation import SimulationReport
 from kschedx.replay.simulate.controllers.facts import Basis
 

@@ -13,7 +13,6 @@ from __future__ import annotations
 from collections.abc import Hashable, Iterator, Mapping
 
 from kschedx.advice.fixes import Fixes
-from kschedx.base.published import Facts, Hidden, NodeNames, published
 from kschedx.base.record import Record, field, replace
 from kschedx.base.words import as_sentence, as_sentence_unless_ended, join_few_names
 from kschedx.diagnosis.autoscaling.report import ScaleUpReport
@@ -46,6 +45,7 @@ from kschedx.model.cluster.nodes.pools import Pool
 from kschedx.model.cluster.wording.references import ObjectName, PodReference
 from kschedx.model.cluster.wording.statements import Statement
 from kschedx.model.cluster.workloads.pod_counts import WorkloadState
+from kschedx.output.markers import Facts, Hidden, NodeNames, published
 from kschedx.output.reports.pod_verdict import PodVerdict
 from kschedx.replay.engine.attempt import UNKNOWN_SCORING
 from kschedx.replay.simulate.outcome import Outcome
@@ -102,13 +102,13 @@ class ExplainedWorkload(WorkloadState, kw_only=True):
     """The numbers of a workload's pods, and what is the matter with the workload itself."""
 
     diagnosis: ReportedDiagnosis
-    fixes: Hidden[Fixes]
-    is_fault: Hidden[bool]
+    fixes: Fixes
+    is_fault: bool
     """Whether something is wrong that is not on purpose, and will not go away by itself."""
-    recovers: Hidden[bool] = False
+    recovers: bool = False
     """Whether a simulation has shown that the workload gets all its pods if nobody acts."""
 
-    @published
+    @property
     def changes(self) -> tuple[RecentChange, ...]:
         """The recent changes that are to blame for refused pods; empty if none stands out."""
         return self.diagnosis.culprit_changes

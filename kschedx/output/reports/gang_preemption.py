@@ -7,10 +7,10 @@ appear in JSON, except for the `Hidden` ones.
 
 import enum
 
-from kschedx.base.published import Hidden
 from kschedx.base.record import Record
 from kschedx.base.words import format_count, inflect, join_few_names, join_names
 from kschedx.diagnosis.topic import TopicParagraph
+from kschedx.output.markers import Hidden
 
 
 class GangResult(enum.StrEnum):

@@ -12,12 +12,12 @@ from typing import Self
 
 from kschedx.advice.edits.added_nodes import AddedNodes
 from kschedx.advice.fix import Fix
-from kschedx.base.published import Hidden, published
 from kschedx.base.record import Record, replace
 from kschedx.base.words import as_sentence_unless_ended
 from kschedx.diagnosis.diagnoses.kubelet.not_pending import RejectedByKubelet
 from kschedx.diagnosis.reported.placement import RejectedPods
 from kschedx.model.cluster.wording.references import ObjectName
+from kschedx.output.markers import Hidden, published
 from kschedx.output.reports.admission import AdmissionExplanation
 from kschedx.output.reports.explanation import ExplainedWorkload, Explanation
 from kschedx.rows.row import Row

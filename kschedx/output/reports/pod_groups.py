@@ -8,10 +8,10 @@ in JSON, except for the `Hidden` fields.
 
 from kschedx.advice.fix import Fix
 from kschedx.advice.fixes import Fixes, fix_by_number
-from kschedx.base.published import Hidden, published
 from kschedx.base.words import format_count, inflect
 from kschedx.diagnosis.gangs import GroupExplanation
 from kschedx.model.cluster.wording.units import Unit
+from kschedx.output.markers import Hidden, published
 from kschedx.output.reports.queues import QueueRow
 from kschedx.output.reports.report import Report
 from kschedx.rows.row import Label, Row, in_label_order

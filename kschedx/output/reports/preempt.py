@@ -14,7 +14,6 @@ from collections.abc import Iterator, Sequence
 
 from kschedx.advice.fix import Fix
 from kschedx.advice.fixes import Fixes, fix_by_number
-from kschedx.base.published import Hidden, published
 from kschedx.base.record import replace
 from kschedx.base.words import (
     as_sentence_keeping_names,
@@ -28,6 +27,7 @@ from kschedx.diagnosis.history.change import RecentChange
 from kschedx.diagnosis.reported.placement import Nomination
 from kschedx.diagnosis.topic import Topic, TopicParagraph
 from kschedx.model.cluster.wording.names import relative_name
+from kschedx.output.markers import Hidden, published
 from kschedx.output.reports.admission import AdmissionExplanation, QuotaHolder
 from kschedx.output.reports.candidates import Shortlist
 from kschedx.output.reports.gang_preemption import GangPreemption, GangResult

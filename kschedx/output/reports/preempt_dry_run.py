@@ -6,12 +6,12 @@ the pods of lower priority and checks whether the pod then fits.
 
 from typing import Final
 
-from kschedx.base.published import Hidden, NodeNames
 from kschedx.base.words import (
     format_count,
     join_best_node_names,
 )
 from kschedx.model.cluster.wording.references import ObjectName
+from kschedx.output.markers import Hidden, NodeNames
 from kschedx.output.reports.candidates import RankedCandidate, Shortlist
 from kschedx.output.reports.rejected_nodes import (
     RejectedNodes,

@@ -8,10 +8,10 @@ with their quotas. The fields and `@published` properties appear in JSON.
 from collections.abc import Mapping
 from typing import Self
 
-from kschedx.base.published import published
 from kschedx.base.record import Record
 from kschedx.base.words import format_count, inflect
 from kschedx.model.api.quantity import show_amount
+from kschedx.output.markers import published
 from kschedx.output.reports.report import Report
 from kschedx.replay.engine.batch import QueueState
 

@@ -7,11 +7,11 @@ paragraph for each group of nodes with the same causes, such as a taint.
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 
-from kschedx.base.published import NodeNames
 from kschedx.base.record import Record
 from kschedx.base.words import format_count, join_names
 from kschedx.diagnosis.rejections.blockers import ReportedCause, causes_of
 from kschedx.diagnosis.topic import Topic, TopicParagraph
+from kschedx.output.markers import NodeNames
 from kschedx.replay.engine.causes.room import NO_DEVICES_CODE
 from kschedx.replay.engine.traces import NodeTrace
 

@@ -9,7 +9,6 @@ the search for fixes, so a report says which searches it has stopped.
 from collections.abc import Iterator, Sequence
 from typing import Final
 
-from kschedx.base.published import NodeNames, published
 from kschedx.base.record import Record
 from kschedx.base.words import as_sentence, inflect, join_names
 from kschedx.base.work import SearchKind
@@ -17,6 +16,7 @@ from kschedx.diagnosis.rejections.blockers import ReportedCause
 from kschedx.diagnosis.remark import ignored_fields_sentence
 from kschedx.diagnosis.topic import Topic, TopicParagraph
 from kschedx.model.cluster.wording.references import PodReference
+from kschedx.output.markers import NodeNames, published
 
 _SEARCH_NAMES: Final = {
     SearchKind.FIXES: "the search for fixes",

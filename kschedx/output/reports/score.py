@@ -8,7 +8,6 @@ highest total, and the report shows which plugins put them ahead of the runner-u
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Self
 
-from kschedx.base.published import Hidden, NodeNames, published
 from kschedx.base.record import field, replace
 from kschedx.base.words import Paragraph, format_count, join_names
 from kschedx.diagnosis.rejections.blockers import (
@@ -18,6 +17,7 @@ from kschedx.diagnosis.rejections.blockers import (
     unchecked_nodes,
 )
 from kschedx.model.cluster.wording.references import PodReference
+from kschedx.output.markers import Hidden, NodeNames, published
 from kschedx.output.reports.report import PodReport, not_replayed_clause
 from kschedx.replay.engine.attempt import Attempt, NodeScore
 from kschedx.replay.engine.causes.queues import RoomNotFreeYet

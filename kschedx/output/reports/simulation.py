@@ -11,9 +11,9 @@ from collections.abc import Iterable
 from typing import Final
 
 from kschedx.advice.fixes import RejectedFix
-from kschedx.base.published import Hidden, published
 from kschedx.base.words import as_sentence_unless_ended
 from kschedx.changes.verdicts.assessment import Assessment
+from kschedx.output.markers import Hidden, published
 from kschedx.output.reports.report import Report
 from kschedx.replay.simulate.effect import Effect, LastingLoss, lasting_losses
 from kschedx.rows.row import Label, Row

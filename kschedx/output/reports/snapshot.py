@@ -8,9 +8,9 @@ scheduling of Pending pods before and after: it computes what the scheduler woul
 from collections.abc import Iterator, Mapping
 from typing import Final
 
-from kschedx.base.published import published
 from kschedx.base.record import Record
 from kschedx.base.words import Paragraph, format_count
+from kschedx.output.markers import published
 
 _MAX_KINDS: Final = 8
 _MEGABYTE: Final = 1_000_000

@@ -11,7 +11,6 @@ from typing import Final
 
 from kschedx.advice.fix import Fix
 from kschedx.advice.fixes import fix_by_number
-from kschedx.base.published import Hidden, published
 from kschedx.base.record import Record, field
 from kschedx.base.words import format_count, inflect, join_few_names, join_names
 from kschedx.changes.scenarios.rollout.report import (
@@ -29,6 +28,7 @@ from kschedx.changes.verdicts.assessment import Assessment, describe_verdict_cou
 from kschedx.changes.verdicts.doubt_subject import Uncertainty
 from kschedx.changes.verdicts.risk import Doubt, Verdict
 from kschedx.model.cluster.wording.references import ObjectName
+from kschedx.output.markers import Hidden, published
 from kschedx.output.reports.report import Report
 from kschedx.output.reports.simulation import SimulationReport, warning_lines
 from kschedx.replay.simulate.controllers.facts import Basis, StrategyStep

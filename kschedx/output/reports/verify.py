@@ -10,12 +10,12 @@ from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Final
 
-from kschedx.base.published import Hidden, published
 from kschedx.base.record import Record, field
 from kschedx.base.words import Paragraph, format_count, inflect
 from kschedx.diagnosis.rejections.blockers import ReportedCause
 from kschedx.diagnosis.reported.agreement import AgreementStatus
 from kschedx.model.cluster.wording.references import PodReference
+from kschedx.output.markers import Hidden, published
 from kschedx.output.reports.report import Report
 
 _MAX_REASONS: Final = 20

@@ -5,12 +5,12 @@ its priority were raised. `RecordedVictim` is about a preemption that has alread
 fields and `@published` properties appear in JSON, except for the `Hidden` fields.
 """
 
-from kschedx.base.published import Hidden, NodeNames, published
 from kschedx.base.record import Record
 from kschedx.base.words import format_count, join_names
 from kschedx.diagnosis.forecasts.higher_priority import describe_class
 from kschedx.model.cluster.wording.references import ObjectName, PodReference
 from kschedx.model.cluster.wording.statements import Origin
+from kschedx.output.markers import Hidden, NodeNames, published
 from kschedx.replay.simulate.outcome import Outcome
 
 

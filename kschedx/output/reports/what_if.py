@@ -13,7 +13,6 @@ from typing import Final
 from kschedx.advice.fix import Fix
 from kschedx.advice.fixes import fix_by_number
 from kschedx.base.errors import KschedxError
-from kschedx.base.published import Hidden, NodeNames, published
 from kschedx.base.record import Record
 from kschedx.base.words import Paragraph, as_sentence, inflect, join_few_names
 from kschedx.changes.scenarios.rollout.report import Search
@@ -23,6 +22,7 @@ from kschedx.changes.verdicts.broken_workload import BrokenWorkload
 from kschedx.changes.verdicts.fragility import Fragility
 from kschedx.changes.verdicts.risk import ChangeOutcome, Risk, Verdict
 from kschedx.model.cluster.wording.references import ObjectName
+from kschedx.output.markers import Hidden, NodeNames, published
 from kschedx.output.reports.drain import DrainReport
 from kschedx.output.reports.simulation import SimulationReport
 from kschedx.output.reports.upgrade import RolloutReport

@@ -16,7 +16,6 @@ from typing import Final
 
 from kschedx.advice.fix import Fix
 from kschedx.advice.fixes import LONGER_SEARCH, Fixes, fix_by_number
-from kschedx.base.published import Hidden, published
 from kschedx.base.record import replace
 from kschedx.base.words import (
     format_count,
@@ -35,6 +34,7 @@ from kschedx.model.cluster.nodes.held_nodes import HeldNode
 from kschedx.model.cluster.status.surroundings import AlsoReported
 from kschedx.model.cluster.workloads.ownership import workload_kind
 from kschedx.model.cluster.workloads.pod_workload import BARE_POD
+from kschedx.output.markers import Hidden, published
 from kschedx.output.reports.admission import AdmissionExplanation
 from kschedx.output.reports.explanation import ExplainedWorkload, Explanation
 from kschedx.output.reports.overview import Incident, OverviewRow, overview_rows

@@ -12,7 +12,6 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 from functools import cached_property
 from typing import TYPE_CHECKING, Final
 
-from kschedx.base.published import published
 from kschedx.base.record import Record, field
 from kschedx.base.words import join_names
 from kschedx.model.api.label_syntax import join_errors
@@ -43,7 +42,7 @@ class NodeScore(Record):
     raw: Mapping[str, int]
     """The score before normalisation, by plugin name."""
 
-    @published
+    @property
     def total(self) -> int:
         return sum(self.weighted.values())
 

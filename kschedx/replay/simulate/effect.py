@@ -11,7 +11,6 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from typing import Final
 
-from kschedx.base.published import Hidden
 from kschedx.base.record import Record, replace
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.cluster.workloads.ownership import Owner
@@ -41,7 +40,7 @@ class Effect(Record):
     """What a change does to one workload. A pod without a controller is a workload of kind Pod."""
 
     workload: ObjectName
-    owner: Hidden[Owner]
+    owner: Owner
     """The workload in the simulation. It is a ReplicaSet if the Deployment was not read."""
     wanted: int
     """The number of pods that the workload should have in the end."""
@@ -59,17 +58,17 @@ class Effect(Record):
     """The PodDisruptionBudgets that the workload violates in some order of events."""
     not_checked: str = ""
     """Why it is not known whether lost pods come back; empty if it is known."""
-    unplaced_count: Hidden[int] = 0
+    unplaced_count: int = 0
     """How many fewer of its pods have a node in the end than before, in the worst order."""
-    is_change_target: Hidden[bool] = False
+    is_change_target: bool = False
     """Whether the change is meant to change this workload, as a rollout does."""
-    is_expected_by_operator: Hidden[bool] = False
+    is_expected_by_operator: bool = False
     """Whether its operator expects the loss, such as that of one disk of a storage cluster."""
     down_seconds: int = 0
     """The longest total time without a Ready pod, not counting an outage that never ends."""
-    dip_seconds: Hidden[int] = 0
+    dip_seconds: int = 0
     """Like `down_seconds`, but the total time with fewer Ready pods than `expected_ready_count`."""
-    failure_reason: Hidden[str] = ""
+    failure_reason: str = ""
     """Why the loss of a pod fails the workload for good, as it can a Job; empty if it does not."""
 
     @property

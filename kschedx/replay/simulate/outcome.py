@@ -2,8 +2,7 @@
 
 An outcome says, for example, "all 3 Pending pods get a node, after 2 pods of another Deployment
 are preempted". Fixes are judged by their outcomes. Kubernetes leaves the order of many events open,
-so several orders are simulated, and `Outcome.worst_of` combines their outcomes. These classes
-appear in JSON reports, apart from `Hidden` fields, and their docstrings in the JSON schemas.
+so several orders are simulated, and `Outcome.worst_of` combines their outcomes.
 """
 
 from __future__ import annotations
@@ -12,7 +11,6 @@ import enum
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 
-from kschedx.base.published import Hidden, published
 from kschedx.base.record import Record, replace
 from kschedx.model.cluster.clock import Seconds
 from kschedx.model.cluster.wording.references import ObjectName
@@ -47,7 +45,7 @@ class Stop(Record):
     """The pod that the workload waits for, as "namespace/name"; empty if there is none."""
     reason: str = ""
     """Why the scheduler, API server or kubelet rejects the pod, or what else holds it."""
-    blocked_object_noun: Hidden[str] = "pod"
+    blocked_object_noun: str = "pod"
     """What cannot be created or started. A quota may also refuse a ReplicaSet."""
 
 
@@ -98,14 +96,14 @@ class Evictions(Record):
     of: int
     """The number of the workload's pods that had a node before."""
     returning: int | None
-    """The number of their replacements that get a node; null if that is not known."""
+    """The number of their replacements that get a node; None if that is not known."""
     priority: int = 0
     """The highest priority among the pods."""
     is_move: bool = False
     """Whether the fix itself evicts them. Otherwise, the scheduler preempts them."""
-    nodes: Hidden[tuple[str, ...]] = ()
+    nodes: tuple[str, ...] = ()
     """The nodes of the pods; empty if they were all Pending before."""
-    awaited_autoscaler: Hidden[str] = ""
+    awaited_autoscaler: str = ""
     """The autoscaler that adds a node for a replacement; empty if none needs a new node."""
 
     @property
@@ -125,12 +123,12 @@ class Loss(Record):
     fewest_pending: int
     most_pending: int
     """The number of evicted pods that are known not to get a node again, at most."""
-    is_known: Hidden[bool]
+    is_known: bool
     """Whether it is known what becomes of the evicted pods."""
-    priority: Hidden[int]
-    pods: Hidden[tuple[str, ...]]
+    priority: int
+    pods: tuple[str, ...]
     """The pods that are evicted in any order of events."""
-    were_pending: Hidden[bool] = False
+    were_pending: bool = False
     """Whether all evicted pods are Pending now, and get a node only during the change."""
 
     @classmethod
@@ -253,9 +251,9 @@ class QueueEndState(Record):
     """What may still get a node for a pod that fits none, such as an autoscaler."""
     evicted: tuple[str, ...] = ()
     """The names of the jobs that Kueue evicts to admit the workload."""
-    is_rescue_by_preemption: Hidden[bool] = False
+    is_rescue_by_preemption: bool = False
     """Whether `rescue` is the scheduler's preemption."""
-    waits_for_turn: Hidden[bool] = False
+    waits_for_turn: bool = False
     """Whether the queue has enough quota for the workload, and other jobs only use it for now."""
 
 
@@ -264,17 +262,17 @@ class DrainEndState(Record):
 
     completes: bool
     seconds: Seconds | None
-    """The duration; null if it rests too much on assumed times."""
+    """The duration; None if it rests too much on assumed times."""
     cordoned: tuple[str, ...]
     """The nodes that are cordoned in the end. An upgrade has none."""
     workloads: tuple[Outcome, ...]
     """The outcome of each workload that the drain touches."""
-    effects: Hidden[tuple[Effect, ...]] = ()
+    effects: tuple[Effect, ...] = ()
     lost_data: tuple[str, ...] = ()
     """The pods whose emptyDir data is lost, as "namespace/name"."""
     lost_claims: tuple[str, ...] = ()
     """The claims whose data is on the local disks of replaced nodes."""
-    local_claims_by_workload: Hidden[tuple[tuple[ObjectName, str], ...]] = ()
+    local_claims_by_workload: tuple[tuple[ObjectName, str], ...] = ()
     """Each claim, with its workload, whose local volume keeps a replaced pod Pending."""
 
 
@@ -297,7 +295,7 @@ class Outcome(Record):
     replaces_pods: bool = False
     """Whether it takes a rollout, because pods of an older revision had a node."""
     stop: Stop | None = None
-    """What stops the remaining pods; null if all pods are Ready at the wanted revision."""
+    """What stops the remaining pods; None if all pods are Ready at the wanted revision."""
     added_nodes: tuple[PoolGrowth, ...] = ()
     """The nodes that autoscalers add, and that the workload's or the evicted pods get."""
     evictions: tuple[Evictions, ...] = ()
@@ -308,7 +306,7 @@ class Outcome(Record):
     broken_budgets: tuple[str, ...] = ()
     """The PodDisruptionBudgets that the evictions violate, as "namespace/name"."""
     harm_range: Harm | None = None
-    """The least and the most that preemption costs; null if the order of events does not matter."""
+    """The least and the most that preemption costs; None if the order of events does not matter."""
     others_placed: tuple[str, ...] = ()
     """The waiting pods of other workloads that get a new or changed node."""
     assumptions: tuple[str, ...] = ()
@@ -317,29 +315,29 @@ class Outcome(Record):
     otherwise: Outcome | None = None
     """The best outcome, if Kubernetes allows several. This outcome is then the worst."""
     next_rollout: Stop | None = None
-    """What would stop a restart afterwards at its first pod; null if nothing is known to."""
+    """What would stop a restart afterwards at its first pod; None if nothing is known to."""
     displaced: tuple[str, ...] = ()
     """The pods of other workloads that a simulated rollout leaves Pending."""
     drain: DrainEndState | None = None
-    """The end state of the whole drain, if that is the goal; otherwise null."""
+    """The end state of the whole drain, if that is the goal; otherwise None."""
     queue: QueueEndState | None = None
-    """What Kueue does with the workload; null if it does not wait for Kueue."""
-    nodes: Hidden[tuple[str, ...]] = ()
+    """What Kueue does with the workload; None if it does not wait for Kueue."""
+    nodes: tuple[str, ...] = ()
     """The nodes that the workload's pods get, in that order."""
-    only_swaps_pods: Hidden[bool] = False
+    only_swaps_pods: bool = False
     """Whether a pod gets a node, another is left Pending, and no more pods have one than before."""
-    pending_replacements: Hidden[tuple[str, ...]] = ()
+    pending_replacements: tuple[str, ...] = ()
     """The replacements of drained pods that get no node."""
-    effects: Hidden[tuple[Effect, ...]] = ()
+    effects: tuple[Effect, ...] = ()
     """The effects on this workload and on those that lose pods to it, the worst first."""
-    other_stuck_rollouts: Hidden[tuple[StuckNeighbour, ...]] = ()
+    other_stuck_rollouts: tuple[StuckNeighbour, ...] = ()
     """The rollouts of other workloads that the fix starts, and that get stuck."""
-    preempted_pods: Hidden[tuple[PreemptedPod, ...]] = ()
+    preempted_pods: tuple[PreemptedPod, ...] = ()
     """Each victim of preemption in this order of events."""
-    possible_victims: Hidden[frozenset[str]] = frozenset()
+    possible_victims: frozenset[str] = frozenset()
     """The pods that are preempted in any order of events, or are as good a choice as those."""
 
-    @published
+    @property
     def reaches_goal(self) -> bool:
         """Whether no pod is left waiting, and any rollout goes as far as its settings allow."""
         if self.drain is not None:

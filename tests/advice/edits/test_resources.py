@@ -14,7 +14,7 @@ from kschedx.advice.edits.resources import (
 )
 from kschedx.model.api.json_patch import json_patch
 from kschedx.model.api.workloads.statefulset import StatefulSet
-from kschedx.output.render.fix_json import step_json
+from kschedx.output.published.fixes import StepJson
 from tests.builders import cluster, pod
 
 MI = 2**20
@@ -104,7 +104,7 @@ def test_a_container_that_is_not_in_the_template_has_no_patch() -> None:
     step = edit.step(web, cluster(msgspec.convert(raw, StatefulSet), web))
 
     assert (step.patch, step.command) == ((), "")
-    assert step_json(step).by_hand == (
+    assert StepJson.convert(step).by_hand == (
         "not in the template of StatefulSet web: something else adds it to the pods"
     )
 
@@ -124,7 +124,7 @@ def test_the_manifest_to_change_if_the_template_was_not_read(kind: str, by_hand:
     waiting = pod("p", requests={"cpu": "2"}, metadata={"ownerReferences": [owner]})
     step = LowerRequest("cpu", 2000, 1000, "main").step(waiting, cluster(waiting))
 
-    assert (step_json(step).by_hand, step.command) == (by_hand, "")
+    assert (StepJson.convert(step).by_hand, step.command) == (by_hand, "")
 
 
 def test_a_workload_below_another_controller_is_not_patched() -> None:
@@ -138,7 +138,6 @@ def test_a_workload_below_another_controller_is_not_patched() -> None:
     view = cluster(msgspec.convert(raw, StatefulSet), waiting)
     step = LowerRequest("cpu", 2000, 1000, "main").step(waiting, view)
 
-    assert (
-        step_json(step).by_hand == "change the manifest of Prometheus k8s, then recreate its pods"
-    )
+    by_hand = StepJson.convert(step).by_hand
+    assert by_hand == "change the manifest of Prometheus k8s, then recreate its pods"
     assert step.command == ""

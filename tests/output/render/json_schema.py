@@ -17,13 +17,12 @@ from fractions import Fraction
 from functools import cache
 from typing import Any, Final, Literal, Union, get_args, get_origin, get_type_hints
 
-from kschedx.advice.fix import Fix
-from kschedx.base.published import SHORTENED, published
 from kschedx.base.record import Record
 from kschedx.model.cluster.wording.command_line import (
     CommandLine,
 )
-from kschedx.output.render.fix_json import FixJson
+from kschedx.output.markers import SHORTENED, published
+from kschedx.output.published.forms import form_for
 from kschedx.output.render.json import (
     API_VERSION,
     MAX_NODE_NAMES,
@@ -132,8 +131,9 @@ def _schema(hint: Any, parts: dict[str, Schema]) -> Schema:
     if issubclass(hint, enum.Enum):
         return {"enum": [code(value) for value in hint]}
     assert issubclass(hint, Record), f"{hint} has no schema"
-    _add(FixJson if hint is Fix else hint, parts)
-    return _reference(hint)
+    form = form_for(hint) or hint
+    _add(form, parts)
+    return _reference(form)
 
 
 def _text(docstring: str) -> str:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import enum
 import json
+import sys
 from collections.abc import Mapping
 from fractions import Fraction
 from typing import Any, NamedTuple
@@ -12,13 +13,17 @@ import pytest
 
 from kschedx.answers.pending.verify import verify
 from kschedx.answers.pending.why import WhyQuestion, why
-from kschedx.base.published import Facts, Hidden, NodeNames, published
 from kschedx.base.record import Record
 from kschedx.model.api.release import Release
+from kschedx.model.cluster.wording.references import ObjectName
+from kschedx.output.markers import Facts, Hidden, NodeNames, published
 from kschedx.output.render.json import render_json, report_to_dict
+from kschedx.replay.simulate.outcome import Stop, StopCode, StuckNeighbour
 from tests.builders import node, pod, setup, snapshot
 from tests.output.render.json_schema import json_schema
 from tests.output.render.schemas import checked
+
+WEB = ObjectName("Deployment", "shop", "web")
 
 
 class Colour(enum.StrEnum):
@@ -58,6 +63,10 @@ class Report(Record):
         return "no"
 
 
+# The encoder takes these two for types of the package `output`.
+Part.__module__ = Report.__module__ = "kschedx.output.example"
+sys.modules[Report.__module__] = sys.modules[__name__]
+
 VALUES: dict[str, tuple[Any, Any]] = {
     "an enum is its value": (Colour.DARK_RED, "dark-red"),
     "an enum of numbers is its name": (Size.VERY_SMALL, "very-small"),
@@ -84,6 +93,19 @@ def test_a_report_names_its_kind_and_hides_what_is_internal() -> None:
         "part": None,
         "message": "yes",
     }
+
+
+def test_an_internal_record_without_a_published_form_is_refused() -> None:
+    with pytest.raises(TypeError, match="StuckNeighbour has no published form"):
+        report_to_dict(Report(part=Part(StuckNeighbour(WEB, Stop(StopCode.HELD), 0, 1, True))))
+
+
+def test_an_internal_record_is_written_in_its_published_form() -> None:
+    stop = Stop(StopCode.HELD, blocked_object_noun="ReplicaSet")
+
+    written = report_to_dict(Report(part=Part(stop)))["part"]["value"]
+
+    assert written == {"code": "held", "pod": "", "reason": ""}
 
 
 def test_long_lists_of_nodes_are_cut_and_counted() -> None:

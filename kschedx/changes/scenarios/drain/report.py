@@ -1,14 +1,12 @@
 """The result types that appear in the report of a simulated drain or node upgrade.
 
 They answer "will this drain finish, and which workloads lose pods?". A `DrainRun` is the result for
-one order of events. Its docstrings, and those of its parts, are published in the JSON schema. A
-field of type `Hidden` is left out of the JSON, and a `@published` method appears there as a field.
+one order of events.
 """
 
 from enum import StrEnum
 from typing import Self
 
-from kschedx.base.published import Hidden, published
 from kschedx.base.record import Record
 from kschedx.base.words import inflect, join_names
 from kschedx.changes.scenarios.summary import Summary
@@ -93,7 +91,7 @@ class BudgetUse(Record):
     refused: int
     """Number of pods whose eviction the budget delayed or prevented."""
 
-    @published
+    @property
     def allowed(self) -> int:
         """Number of Ready pods that could be evicted at the start."""
         return max(self.healthy - self.needed, 0)
@@ -121,9 +119,9 @@ class DrainEvent(Record):
     nodes: tuple[str, ...]
     message: str
     detail: str = ""
-    places: Hidden[tuple[str, ...]] = ()
+    places: tuple[str, ...] = ()
     """The node of each pod in this event. An item is empty if that pod has no node."""
-    until: Hidden[tuple[Seconds | None, ...]] = ()
+    until: tuple[Seconds | None, ...] = ()
     """The time at which each deleted pod stopped; None for a pod that never stops."""
 
 
@@ -131,8 +129,8 @@ class DrainRun(Record):
     """The result of a drain or node upgrade in one order of events."""
 
     outcome: DrainOutcome
-    end_state: Hidden[DrainEndState]
-    preemption: Hidden[Outcome]
+    end_state: DrainEndState
+    preemption: Outcome
     """All preemptions that the drain causes, whichever workload preempts, as one `Outcome`."""
     stopped_at: str
     """The first node that could not be drained; empty if the run completes."""
@@ -148,7 +146,7 @@ class DrainRun(Record):
     timeline: tuple[DrainEvent, ...] = ()
     not_checked: tuple[str, ...] = ()
 
-    @published
+    @property
     def seconds(self) -> Seconds:
         """Time until the last node was drained or, in an upgrade, replaced.
 
@@ -156,7 +154,7 @@ class DrainRun(Record):
         """
         return self.end_state.seconds or 0
 
-    @published
+    @property
     def workloads(self) -> tuple[WorkloadReadiness, ...]:
         """The workloads that the drain affects.
 
@@ -165,12 +163,12 @@ class DrainRun(Record):
         """
         return tuple(map(_readiness_from_outcome, self.end_state.workloads))
 
-    @published
+    @property
     def workload_outcomes(self) -> tuple[Outcome, ...]:
         """The outcome of each of the `workloads`, in the same order."""
         return self.end_state.workloads
 
-    @published
+    @property
     def lost_claims(self) -> tuple[str, ...]:
         """Claims whose data is on the own disks of nodes that the upgrade replaces."""
         return self.end_state.lost_claims
@@ -185,7 +183,7 @@ class DrainRun(Record):
         """The workloads that lose Ready pods, and for which replacements are not simulated."""
         return tuple(w for w in self.workloads if w.after < w.before and not w.recreated)
 
-    @published
+    @property
     def reason(self) -> str:
         """The reason why the drain stops; empty if it completes."""
         if not self.blocked:

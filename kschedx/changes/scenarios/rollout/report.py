@@ -1,14 +1,12 @@
 """The result types of a simulated rollout.
 
 They answer "will this rollout finish, and if not, what does it wait for?". The main type is
-`RolloutRun`, the result for one order of events. The docstrings are published in the JSON schema. A
-field of type `Hidden` is left out of the JSON, and a `@published` method appears there as a field.
+`RolloutRun`, the result for one order of events.
 """
 
 from collections.abc import Mapping
 from enum import StrEnum
 
-from kschedx.base.published import Hidden, published
 from kschedx.base.record import Record, field
 from kschedx.base.words import format_count, inflect, join_names
 from kschedx.model.cluster.admission.pod_creation import CreationRefusal
@@ -67,7 +65,7 @@ class TimelineEntry(Record):
     node: str
     message: str
     detail: str = ""
-    until: Hidden[Seconds | None] = None
+    until: Seconds | None = None
     """For a `deleted` event, the time at which the pod stops.
 
     It is None if the pod never stops, and for all other types of event.
@@ -92,7 +90,7 @@ class Competitor(Record):
     takes: str
     """The pod's resource requests, such as "3 cpu"."""
     waiting_seconds: Seconds | None = None
-    """Time that the pod had been pending; null if the snapshot does not show it."""
+    """Time that the pod had been pending; None if the snapshot does not show it."""
 
 
 class Wait(Record):
@@ -101,10 +99,10 @@ class Wait(Record):
     who: tuple[str, ...]
     waits_for: str
     held_by: tuple[str, ...] = ()
-    competitors: Hidden[tuple[str, ...]] = ()
+    competitors: tuple[str, ...] = ()
     """The keys of the pods in `held_by`, if they have taken the room that the rollout freed."""
 
-    @published
+    @property
     def message(self) -> str:
         """The dependency as a sentence, such as "db-2 waits for room held by report-x"."""
         holders = f" held by {join_names(self.held_by)}" if self.held_by else ""
@@ -117,14 +115,14 @@ class Undo(Record):
 
     helps: bool
     message: str
-    needs_deletion: Hidden[bool] = False
+    needs_deletion: bool = False
     """Whether the controller waits for the stuck pod after a rollback, until it is deleted."""
-    target_revision: Hidden[str] = ""
+    target_revision: str = ""
     """The revision to which a rollback returns, such as "revision 2".
 
     It is empty unless the rollout is already under way in the cluster.
     """
-    abort_sentence: Hidden[str] = ""
+    abort_sentence: str = ""
     """A sentence on the result of the controller's own abort; empty if it does not abort."""
 
 
@@ -132,7 +130,7 @@ class RolloutRun(Record):
     """The result of a rollout in one order of events."""
 
     outcome: RolloutOutcome
-    end_state: Hidden[Outcome]
+    end_state: Outcome
     """How far the workload gets, and what that costs other workloads."""
     old: int
     seconds: Seconds
@@ -149,7 +147,7 @@ class RolloutRun(Record):
 
     For a stuck rollout, they are listed only if it gets further in a simulation without such pods.
     """
-    has_more_competitors: Hidden[bool] = False
+    has_more_competitors: bool = False
     """Whether other waiting pods would take that room if the `thieves` did not."""
     waits: tuple[Wait, ...] = ()
     evicted: tuple[str, ...] = ()
@@ -157,56 +155,56 @@ class RolloutRun(Record):
     timeline: tuple[TimelineEntry, ...] = ()
     remaining: Mapping[str, str] = field(default_factory=dict)
     """The node of each old pod that the rollout has not replaced; empty if nodes are unread."""
-    room_holders: Hidden[tuple[tuple[str, str], ...]] = ()
+    room_holders: tuple[tuple[str, str], ...] = ()
     """At most one (pod, node): another workload's pod that holds what the Pending pod lacks."""
     undo: Undo | None = None
     notes: tuple[str, ...] = ()
     """Further remarks, such as a missed progress deadline or why the autoscaler adds no node."""
     not_checked: tuple[str, ...] = ()
-    unchanged: Hidden[int] = 0
+    unchanged: int = 0
     """Number of pods to which the change does not apply.
 
     They count as updated, but do not count as steps of the rollout.
     """
     strategy_step: StrategyStep | None = None
-    """The step that an Argo Rollout has reached, and its peak need; null for other kinds."""
-    unmodelled_plugins: Hidden[tuple[str, ...]] = ()
+    """The step that an Argo Rollout has reached, and its peak need; None for other kinds."""
+    unmodelled_plugins: tuple[str, ...] = ()
     """The scheduler's plugins that the pods depend on, and that the simulation has left out."""
-    is_refused: Hidden[bool] = False
+    is_refused: bool = False
     """Whether the API server refuses the template itself, so that nothing rolls out."""
-    is_partly_simulated: Hidden[bool] = False
+    is_partly_simulated: bool = False
     """Whether the workload wants more pods than are simulated, and all simulated ones have nodes.
 
     The step at which the rollout would stop is then not known.
     """
-    refusals: Hidden[tuple[CreationRefusal, ...]] = ()
+    refusals: tuple[CreationRefusal, ...] = ()
     """The reasons why the API server refuses the next pod or ReplicaSet of a stuck rollout."""
 
-    @published
+    @property
     def workload_outcome(self) -> Outcome | None:
         """How far the workload gets, in the form that the outcome of every fix has."""
         return None if self.is_refused or self.unmodelled_plugins else self.end_state
 
-    @published
+    @property
     def wanted(self) -> int:
         return self.end_state.wanted
 
-    @published
+    @property
     def updated(self) -> int:
         """Number of pods of the new revision that are available at the end."""
         return self.end_state.ready
 
-    @published
+    @property
     def broken_budgets(self) -> tuple[str, ...]:
         """The PodDisruptionBudgets that preemption violates, as "namespace/name"."""
         return self.end_state.broken_budgets
 
-    @published
+    @property
     def displaced(self) -> tuple[str, ...]:
         """Pods of other workloads that ran before and are Pending at the end."""
         return self.end_state.displaced
 
-    @published
+    @property
     def ready(self) -> WorkloadReadiness | None:
         """The number of the workload's Ready pods before the rollout, at its lowest and after."""
         end_state = self.end_state
@@ -259,7 +257,7 @@ class RolloutRun(Record):
         step = self.named_step or f"step {self.step} of {self.steps}"
         return f"{step}: {self.reason}"
 
-    @published
+    @property
     def step(self) -> int:
         """The step at which the rollout stops, counted from 1. Each step updates one pod."""
         finished_steps = max(self.updated - self.unchanged, 0)
@@ -277,7 +275,7 @@ class PolicyOutcome(Record):
     its replacement.
     """
     outcome: RolloutOutcome | None
-    """The rollout's outcome; null if the policy does not apply to this workload."""
+    """The rollout's outcome; None if the policy does not apply to this workload."""
     reason: str = ""
 
 
@@ -303,7 +301,7 @@ class Search(Record):
         """The number of runs in words, such as "3 orders of events"."""
         return f"{format_count(self.runs, 'order')} of events"
 
-    @published
+    @property
     def message(self) -> str:
         """A phrase that says what was simulated, such as "all 3 possible orders of events"."""
         if not self.complete:
@@ -333,7 +331,7 @@ class NewPod(Record):
     """The pod of the rollout that stops at the moment when the extra pod is created."""
     priority: int
     needs: str
-    owner: Hidden[Owner]
+    owner: Owner
     """The workload that `like` names."""
 
     def condition(self, namespace: str) -> str:
@@ -358,10 +356,10 @@ class ArrivalSearch(Record):
     """Whether all new pods that could block the rollout were simulated."""
     bound: int
     """Maximum number of new pods that are simulated."""
-    leaves_doubt: Hidden[bool] = False
+    leaves_doubt: bool = False
     """Whether the search has left out cases in which a new pod may take the needed room."""
 
-    @published
+    @property
     def message(self) -> str:
         """A sentence that says which new pods were taken into account."""
         if not self.workloads:

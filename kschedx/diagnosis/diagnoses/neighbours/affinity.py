@@ -9,7 +9,6 @@ rules out. Each `recognize` returns None unless its diagnosis applies.
 from collections.abc import Iterator
 from typing import Final, Self
 
-from kschedx.base.published import Hidden
 from kschedx.base.similar import likely_intended_name
 from kschedx.base.words import as_sentence, inflect, join_few_names, join_names
 from kschedx.diagnosis.diagnoses.diagnosis import Diagnosis
@@ -277,7 +276,7 @@ class PartnerMisplaced(Diagnosis):
     """The nodes that the pod would fit without its pod affinity."""
     remedy: tuple[str, ...] = ()
     """Advice for a pod affinity that a known product, such as Tekton, added; otherwise empty."""
-    lacks_addresses: Hidden[str] = ""
+    lacks_addresses: str = ""
     """A node that is only at its pod limit, and has no IP addresses for a higher one; or empty."""
 
     @classmethod

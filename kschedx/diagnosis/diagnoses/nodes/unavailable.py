@@ -15,7 +15,6 @@ none).
 from collections.abc import Iterator, Sequence
 from typing import Self
 
-from kschedx.base.published import Hidden
 from kschedx.diagnosis.diagnoses.nodes.state import (
     NodeStateDiagnosis,
     State,
@@ -294,7 +293,7 @@ class NoNetworkPlugin(NodeStateDiagnosis):
     agent_state: str
     """The state of the network plugin's pod on the node, as in `Actor.facts`."""
     agent_pod: str
-    works_elsewhere: Hidden[bool] = False
+    works_elsewhere: bool = False
     """Whether the plugin is known, and another node is Ready."""
 
     @classmethod

@@ -13,7 +13,6 @@ Differences: none.
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Final, Self
 
-from kschedx.base.published import Hidden
 from kschedx.base.record import Record, replace
 from kschedx.model.api.additions import Addition
 from kschedx.model.api.core import Namespace
@@ -72,11 +71,11 @@ class NotCreated(Record):
 
     code: str
     message: str
-    clause: Hidden[str] = ""
+    clause: str = ""
     """Another wording of `message` for an answer's first sentence; empty if none is needed."""
-    object_name: Hidden[str] = ""
+    object_name: str = ""
     """The object that is missing or at fault, such as a PriorityClass or a LimitRange."""
-    reported_message: Hidden[ReportedMessage | None] = None
+    reported_message: ReportedMessage | None = None
     """The controller's condition or event that states this reason; None if kschedx derived it."""
 
     @classmethod
@@ -94,17 +93,17 @@ class NotCreated(Record):
 class CreationRefusal(NotCreated, kw_only=True):
     """A reason why the API server rejects a new pod."""
 
-    object_or_resource: Hidden[str] = ""
+    object_or_resource: str = ""
     """The object or resource at fault. It tells apart two rejections that have the same `code`."""
-    is_certain: Hidden[bool] = True
+    is_certain: bool = True
     """False if the rejection is only likely, such as one reported for an earlier pod."""
-    pod_field: Hidden[tuple[str, ...]] = ()
+    pod_field: tuple[str, ...] = ()
     """The keys of the field at fault below the pod's spec; empty if the code says which it is."""
-    admission_additions: Hidden[tuple[Addition, ...]] = ()
+    admission_additions: tuple[Addition, ...] = ()
     """The changes by mutating admission, such as an injected sidecar, that are at fault too."""
-    injected_container: Hidden[str] = ""
+    injected_container: str = ""
     """The name of the injected container that is at fault; empty if the template is at fault."""
-    reporting_workload: Hidden[str] = ""
+    reporting_workload: str = ""
     """The workload whose controller made `reported_message`; empty if it is the pod's own."""
 
     @property
@@ -141,32 +140,32 @@ class CreationRefusal(NotCreated, kw_only=True):
 class ResourceRefusal(CreationRefusal, kw_only=True):
     """A rejection because of a request or limit."""
 
-    container: Hidden[str]
+    container: str
     """The container's name; empty if the sum of all containers is rejected."""
-    resource: Hidden[str]
-    side: Hidden[str]
+    resource: str
+    side: str
     """The field that is at fault: "requests" or "limits"."""
-    accepted_amounts: Hidden[Mapping[str, Quantity]]
+    accepted_amounts: Mapping[str, Quantity]
     """The amounts that would end this rejection, by field: "requests" or "limits".
 
     Setting either field to its amount is enough.
     """
-    violation_text: Hidden[str] = ""
+    violation_text: str = ""
     """What violates a LimitRange, such as "container web has a memory limit of 6Gi"."""
-    bound_text: Hidden[str] = ""
+    bound_text: str = ""
     """What the violated LimitRange allows, such as "the maximum is 2Gi"."""
 
 
 class SecurityRefusal(CreationRefusal, kw_only=True):
     """A rejection by Pod Security. The field `name` holds the level, such as "restricted"."""
 
-    traits: Hidden[Traits]
+    traits: Traits
     """The pod's settings that Pod Security looks at."""
-    violated_rules: Hidden[tuple[SecurityRule, ...]]
+    violated_rules: tuple[SecurityRule, ...]
     """The rules of the level that the pod violates."""
-    violations_text: Hidden[str]
+    violations_text: str
     """The violations as the API server lists them, such as "hostPort, seccompProfile"."""
-    accepting_level: Hidden[str]
+    accepting_level: str
     """The strictest level that would accept the pod: "baseline" or "privileged"."""
 
     @property

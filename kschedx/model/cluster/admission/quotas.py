@@ -13,7 +13,6 @@ quota has no status, its usage is summed over the pods that have not finished.
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from typing import Final
 
-from kschedx.base.published import Hidden
 from kschedx.base.record import replace
 from kschedx.base.words import join_names
 from kschedx.model.api.meta import ObjectMeta
@@ -64,21 +63,21 @@ REPLICA_SETS: Final = "count/replicasets.apps"
 class QuotaRefusal(CreationRefusal, kw_only=True):
     """A rejection because a ResourceQuota does not allow one more object."""
 
-    quota: Hidden[str]
+    quota: str
     """The ResourceQuota, as "namespace/name"."""
-    resource: Hidden[str]
+    resource: str
     """The resource as the quota names it, such as "requests.cpu"."""
-    used: Hidden[int]
-    requested_amount: Hidden[int]
+    used: int
+    requested_amount: int
     """The amount that the new object needs; 0 if it omits a request or limit that is required."""
-    hard: Hidden[int] = 0
-    claim: Hidden[str] = ""
+    hard: int = 0
+    claim: str = ""
     """The name of the refused claim; empty for a pod or a ReplicaSet."""
-    added_amounts: Hidden[tuple[int, ...]] = ()
+    added_amounts: tuple[int, ...] = ()
     """How much each of `admission_additions`, such as a sidecar, adds to `requested_amount`."""
-    is_overdrawn: Hidden[bool] = False
+    is_overdrawn: bool = False
     """Whether the existing objects alone use more than the quota allows."""
-    is_miscounted: Hidden[bool] = False
+    is_miscounted: bool = False
     """Whether the quota's status overstates the usage, and the real usage would allow the pod."""
 
     @property

@@ -8,7 +8,6 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import Self
 
 from kschedx.base.caching import cached_for_last
-from kschedx.base.published import Hidden
 from kschedx.base.record import Record
 from kschedx.base.words import inflect, noun_and_names
 from kschedx.model.api.node import Node
@@ -50,7 +49,7 @@ class DeadNodes(Record):
     """The workloads of `pods`, such as "Deployment prod/web". DaemonSets come last."""
     down: tuple[str, ...]
     """The `workloads` that have no Ready pod on another node."""
-    harms_workload: Hidden[bool] = True
+    harms_workload: bool = True
     """False if the nodes have only daemons and static pods, which no other node needs."""
     terminating: tuple[str, ...] = ()
     """The keys of the deleted pods that remain, because no kubelet confirms that they stopped."""

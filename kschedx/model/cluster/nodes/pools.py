@@ -13,7 +13,6 @@ from functools import cached_property, lru_cache
 from typing import Final
 
 from kschedx.base.caching import cached_for_recent
-from kschedx.base.published import Hidden, NodeNames
 from kschedx.base.record import Record
 from kschedx.base.words import format_count
 from kschedx.model.api.cluster_autoscaler import STATUS_CONFIG_MAP, AutoscalerStatus
@@ -56,17 +55,17 @@ class Pool(Record):
     """The value of the pool label, or else the role, taint or label that sets the nodes apart."""
     is_labelled: bool
     """Whether the name comes from a pool label or from an autoscaler, and not from kschedx."""
-    nodes: NodeNames
+    nodes: tuple[str, ...]
     zones: tuple[str, ...]
     machine_type: str
     """The instance type of most of its nodes, or else their size, such as "8 cpu, 32Gi"."""
     autoscaler: str = ""
     """The autoscaler that is known to manage the pool; empty if there is none."""
     maximum: int | None = None
-    """The number of nodes to which Cluster Autoscaler may grow the pool; null if unknown."""
-    groups: Hidden[tuple[GroupMembers, ...]] = ()
+    """The number of nodes to which Cluster Autoscaler may grow the pool; None if unknown."""
+    groups: tuple[GroupMembers, ...] = ()
     """The pool's node groups, as Cluster Autoscaler knows them. There may be one for each zone."""
-    empty_zones: Hidden[tuple[GroupMembers, ...]] = ()
+    empty_zones: tuple[GroupMembers, ...] = ()
     """The pool's node groups in the zones in which the pool has no node."""
 
     @property

@@ -5,7 +5,6 @@ a report that says how a simulated disruption, such as a drain, affects one work
 Ready pods before, 2 at the lowest point, and 3 after.
 """
 
-from kschedx.base.published import Hidden
 from kschedx.base.record import Record
 from kschedx.model.api.node import NO_NETWORK_PLUGIN, Node
 from kschedx.model.api.pod import Pod
@@ -36,11 +35,11 @@ class WorkloadReadiness(Record):
     It does so only if kschedx models the workload's controller. If false, `after` counts only the
     pods that existed at the start.
     """
-    is_refused: Hidden[bool] = False
+    is_refused: bool = False
     """Whether the API server refuses its new pods."""
-    kind: Hidden[str] = ""
+    kind: str = ""
     """The workload's kind; "Pod" for a pod without a controller."""
-    key: Hidden[str] = ""
+    key: str = ""
     """The workload's namespace and name, such as "prod/web"."""
 
 

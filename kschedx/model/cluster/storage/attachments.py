@@ -14,7 +14,6 @@ from collections.abc import Iterable, Iterator, Mapping
 from itertools import islice
 from typing import Final
 
-from kschedx.base.published import published
 from kschedx.base.record import Record
 from kschedx.base.words import MAX_NAMES_LISTED, inflect, join_names
 from kschedx.model.api.pod import Pod
@@ -121,7 +120,7 @@ class AttachedElsewhere(Record):
     may not be a CSI driver.
     """
 
-    @published
+    @property
     def message(self) -> str:
         """One sentence that says where the volume is attached and which pods use it."""
         return self.sentence()

@@ -2,12 +2,11 @@
 
 `ObjectName` only names an object. `ObjectIdentity` and `PodReference` add the UID and the
 resourceVersion, so that a reader of a JSON report can tell whether the object has changed since
-kschedx read it. The docstrings of the classes and fields appear in the JSON schemas.
+kschedx read it.
 """
 
 from typing import Self
 
-from kschedx.base.published import published
 from kschedx.base.record import Record
 from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod
@@ -101,13 +100,13 @@ class TerminatingPod(Record):
     grace_seconds: int | None
     finalizers: tuple[str, ...]
     overdue_seconds: int | None = None
-    """How many seconds before the snapshot the pod's grace period ended; null if unknown.
+    """How many seconds before the snapshot the pod's grace period ended; None if unknown.
 
     If the snapshot's time is unknown, kschedx may instead use the creation time of the pending pod
     that waits for this one.
     """
 
-    @published
+    @property
     def message(self) -> str:
         """One sentence that describes the pod, its grace period and its finalizers."""
         parts = [f"{self.pod.key} (priority {self.pod.priority}), terminating until {self.since}"]

@@ -9,7 +9,6 @@ as "status.conditions[Ready]" of a Node. A mere guess is never a `Statement`: it
 import enum
 from typing import Self
 
-from kschedx.base.published import Hidden, published
 from kschedx.base.record import Record
 from kschedx.model.api.meta import Object
 from kschedx.model.api.other_object import OtherObject
@@ -52,11 +51,11 @@ class Statement(Record):
 
     text: str
     source: Origin | None = None
-    """The field that says it; null unless it is reported."""
-    is_from_simulation: Hidden[bool] = False
+    """The field that says it; None unless it is reported."""
+    is_from_simulation: bool = False
     """Whether the statement is the result of a replay or a simulation."""
 
-    @published
+    @property
     def kind(self) -> StatementKind:
         if self.source:
             return StatementKind.REPORTED

@@ -13,7 +13,6 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Final
 
 from kschedx.base.caching import cached_for_last
-from kschedx.base.published import Hidden, published
 from kschedx.base.record import Record, replace
 from kschedx.base.words import format_count, inflect, join_names
 from kschedx.model.api.meta import Object, ObjectMeta
@@ -82,15 +81,15 @@ class WorkloadState(Record):
     """Number of the workload's existing pods that have no node."""
     not_created: tuple[NotCreated, ...] = ()
     """The reasons why pods are not created, as far as the snapshot shows them."""
-    remark: Hidden[str] = ""
+    remark: str = ""
     """A clause on the number of desired pods, such as an aborted update; often empty."""
 
-    @published
+    @property
     def missing(self) -> int:
         """Number of desired pods that do not exist."""
         return max(0, self.wanted - self.existing)
 
-    @published
+    @property
     def message(self) -> str:
         """A sentence that says why pods are missing.
 

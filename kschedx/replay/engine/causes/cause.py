@@ -9,7 +9,6 @@ import enum
 from collections.abc import Hashable, Sequence
 from typing import Any, ClassVar, Final, Self
 
-from kschedx.base.published import Hidden
 from kschedx.base.record import Record
 
 
@@ -53,6 +52,8 @@ class Cause(Record):
     """
     has_detail: ClassVar[bool] = True
     """Whether `detail` adds anything to `short_label`."""
+    internal_fields: ClassVar[tuple[str, ...]] = ()
+    """The fields that are not among the `facts`."""
 
     @property
     def outcome(self) -> FilterResult:
@@ -75,7 +76,8 @@ class Cause(Record):
 
     def facts(self) -> dict[str, Any]:
         """Return the cause's values by field name, for JSON reports and for `fixed_sentence`."""
-        return {name: getattr(self, name) for name in self.__struct_fields__}
+        names = (name for name in self.__struct_fields__ if name not in self.internal_fields)
+        return {name: getattr(self, name) for name in names}
 
     def short_label(self) -> str:
         """Return the cause's short label for a table row, such as "insufficient cpu".
@@ -157,6 +159,7 @@ class SnapshotLacks(Cause):
     code = "snapshot-lacks"
     default_outcome = FilterResult.NOT_CHECKED
     has_detail = False
+    internal_fields = ("is_named",)
     kind: str
     what: str = ""
     """The object that the rule needs, such as "PersistentVolumeClaim prod/data"."""
@@ -165,7 +168,7 @@ class SnapshotLacks(Cause):
 
     Empty if they are cluster-scoped, or are missing in all namespaces.
     """
-    is_named: Hidden[bool] = False
+    is_named: bool = False
     """Whether `what` is the kind and name of one object, and not a description."""
 
     @classmethod
@@ -184,9 +187,6 @@ class SnapshotLacks(Cause):
     def sentence(self) -> str:
         looked_up = f" ({self.what})" if self.what else ""
         return f"no {self._missing_objects} were read{looked_up}"
-
-    def facts(self) -> dict[str, Any]:
-        return {"kind": self.kind, "what": self.what, "namespace": self.namespace}
 
     def describe_lack(self) -> str:
         """Return words such as "no Namespace objects were read"."""
@@ -217,6 +217,7 @@ class FilterFailed(Cause):
     """
 
     code = "filter-failed"
+    internal_fields = ("cause",)
     error: str
     cause: Cause | None = None
     """The cause behind the error, if there is one. The sentence then describes it instead."""
@@ -224,6 +225,3 @@ class FilterFailed(Cause):
     def sentence(self) -> str:
         reason = self.error if self.cause is None else self.cause.sentence()
         return f"a filter fails ({reason})"
-
-    def facts(self) -> dict[str, Any]:
-        return {"error": self.error}

@@ -6,9 +6,8 @@ and `detail` is shown below that label. `Cause` in cause.py documents these meth
 """
 
 from collections.abc import Mapping, Sequence
-from typing import Any, Self
+from typing import Self
 
-from kschedx.base.published import Hidden
 from kschedx.model.api.quantity import STORAGE, format_amounts, show_bytes
 from kschedx.model.api.selectors import NodeSelectorTerm, NodeTerm, show_node_term
 from kschedx.replay.engine.causes.cause import AnyClaimCause, Cause
@@ -103,12 +102,13 @@ class VolumeOutOfReach(ClaimCause):
     """The node cannot access the PersistentVolume that is bound to the pod's claim."""
 
     code = "volume-out-of-reach"
+    internal_fields = ("terms",)
     volume: str
     wanted: tuple[str, ...]
     """The node affinity terms of the volume, as text; a node has to match one of them."""
     has: tuple[str, ...]
     """The node's labels that the volume's node affinity names, each as "key=value"."""
-    terms: Hidden[tuple[NodeSelectorTerm, ...]] = ()
+    terms: tuple[NodeSelectorTerm, ...] = ()
     """The terms of `wanted` as objects. Under CSI migration, they name the driver's zone label."""
 
     @classmethod
@@ -125,9 +125,6 @@ class VolumeOutOfReach(ClaimCause):
             has=tuple(f"{key}={labels[key]}" for key in sorted(keys) if key in labels),
             terms=selector_terms,
         )
-
-    def facts(self) -> dict[str, Any]:
-        return {name: value for name, value in super().facts().items() if name != "terms"}
 
     def sentence(self) -> str:
         return f"{self.short_label()}, {_describe_node_labels(self.has)}"

@@ -6,11 +6,10 @@ node's name, as in "n1 has 8 devices: 7 in use by train/old-0; 1 free; 2 needed"
 """
 
 from collections.abc import Iterable, Iterator, Sequence
-from typing import ClassVar, Final
+from typing import Any, ClassVar, Final
 
 from kschedx.base.lazy_regex import lazy_compile
-from kschedx.base.published import published
-from kschedx.base.record import Record
+from kschedx.base.record import Record, asdict
 from kschedx.base.words import format_count, inflect, join_names
 from kschedx.model.api.node import Taint
 from kschedx.model.api.quantity import is_quantity, to_nano
@@ -30,10 +29,9 @@ class DeviceObstacle(Record):
 
     code: ClassVar[str]
 
-    @published
-    def reason(self) -> str:
-        """A code for the reason why the device cannot be allocated, such as "in-use"."""
-        return self.code
+    def facts(self) -> dict[str, Any]:
+        """Return the values for JSON reports. `reason` is the code, such as "in-use"."""
+        return asdict(self) | {"reason": self.code}
 
     def text(self) -> str:
         """Return a phrase that says why the device cannot be allocated, such as "in use"."""

@@ -5,9 +5,6 @@ pod. `sentence` words the reason in full, and `short_label` labels it in a table
 cause sets `default_outcome` to UNSCHEDULABLE if evicting other pods could help.
 """
 
-from typing import Any
-
-from kschedx.base.published import Hidden
 from kschedx.base.words import format_count
 from kschedx.replay.engine.causes.cause import Cause, CompoundCause, FilterResult, prefix_clauses
 
@@ -16,13 +13,11 @@ class AffinityUnreadable(CompoundCause):
     """The pod's affinity is invalid, so the scheduler rejects the pod without checking nodes."""
 
     code = "affinity-unreadable"
+    internal_fields = ("old_complaint",)
     complaint: str
     """The validation error, as Kubernetes words it. Several errors are separated by semicolons."""
-    old_complaint: Hidden[str] = ""
+    old_complaint: str = ""
     """The error as the replayed Kubernetes version words it; empty if that equals `complaint`."""
-
-    def facts(self) -> dict[str, Any]:
-        return {"complaint": self.complaint}
 
     def clauses(self) -> tuple[str, ...]:
         return prefix_clauses("the pod's affinity is invalid:", self.complaint.split("; "))

@@ -1,4 +1,4 @@
-"""Markers that control how the fields and properties of a class appear in JSON reports.
+"""Markers that control how the fields and properties of a class of `output` appear in JSON reports.
 
 By default, the output of `-o json` includes all fields of a report's class, but none of its
 properties. Annotate a field as `Hidden[int]` to leave it out, and decorate a method with

@@ -1,23 +1,21 @@
-"""A fix as JSON and YAML reports have it. `fix_json` is the only function that writes it.
-
-The fields here are promised to users, whereas those of `Fix` and `Step` may change. The docstrings
-become the descriptions in the JSON schemas.
-"""
+"""The published form of a fix, of its steps, and of a list of fixes."""
 
 from collections.abc import Mapping
-from typing import Final
+from typing import Final, Self
 
 from kschedx.advice.edits.added_nodes import AddedNodes
 from kschedx.advice.edits.edit import KUBELET, Cost, Step
 from kschedx.advice.fix import Fix
+from kschedx.advice.fixes import Fixes, MoveOutcome, RejectedFix
 from kschedx.advice.kubectl.diffs import Diff
 from kschedx.advice.remedy_kinds import Approach, RemedyKind
-from kschedx.base.published import NodeNames
 from kschedx.base.record import Record
 from kschedx.model.api.json_patch import Operation
 from kschedx.model.cluster.wording.references import ObjectIdentity
 from kschedx.model.cluster.wording.statements import StatementKind
 from kschedx.model.snapshot.kinds import WORKLOADS_BY_NAME
+from kschedx.output.markers import NodeNames
+from kschedx.output.published.forms import published_form_of
 from kschedx.replay.simulate.effect import Effect
 from kschedx.replay.simulate.outcome import Outcome
 from kschedx.rows.outcomes import Dip
@@ -36,6 +34,7 @@ _FOLLOW_UP: Final[Mapping[str, str]] = {
 """What to do after changing a manifest of each kind. For others, the pods are recreated."""
 
 
+@published_form_of(Step)
 class StepJson(Record):
     """The instructions for making one edit."""
 
@@ -77,13 +76,31 @@ class StepJson(Record):
     by_hand: str
     """Instructions for changing the target by hand; empty if a command makes the edit."""
 
+    @classmethod
+    def convert(cls, step: Step) -> Self:
+        return cls(
+            code=step.code,
+            message=step.message,
+            target=step.target,
+            patch=step.patch,
+            command=step.command,
+            prerequisite=step.prerequisite,
+            wait=step.wait,
+            confirm=step.confirm_command,
+            owner=step.owner,
+            deployed_by=step.deployed_by,
+            scaled_by=step.scaled_by,
+            by_hand=_describe_change_by_hand(step),
+        )
 
+
+@published_form_of(Fix)
 class FixJson(Record):
     """A set of edits that together solve a problem, with the result of simulating them."""
 
     nodes: NodeNames
     """The node that the pod gets; several if the scheduler may choose any of them."""
-    steps: tuple[StepJson, ...]
+    steps: tuple[Step, ...]
     """The steps that make the edits, in order; empty if the fix does harm."""
     replayed: bool
     """Whether a simulation showed that the fix works.
@@ -154,61 +171,133 @@ class FixJson(Record):
     sentences: tuple[str, ...]
     """The action and the rows as plain lines, without commands and diffs."""
 
+    @classmethod
+    def convert(cls, fix: Fix) -> Self:
+        trial = fix.trial
+        delivery = fix.delivery
+        return cls(
+            nodes=trial.best_nodes,
+            steps=delivery.steps,
+            replayed=fix.is_simulated,
+            outcome=trial.outcome,
+            is_estimate=trial.is_estimate,
+            harm=fix.reason_to_avoid,
+            dips=trial.price.dips,
+            rule=fix.rule,
+            added_nodes=delivery.added_nodes,
+            diffs=delivery.diffs,
+            helm_arguments=delivery.helm_arguments,
+            remedy_kind=fix.remedy_kind,
+            approach=fix.remedy_kind.approach,
+            complete=fix.solves_problem,
+            lasts=trial.is_lasting,
+            evicts=trial.evicted_pods,
+            effects=trial.effects,
+            waiting_count=trial.waiting_count,
+            placed_count=trial.placed_count,
+            other_placed_count=trial.other_placed_count,
+            kind=fix.statement_kind,
+            cost=fix.cost,
+            message=fix.message,
+            is_detail=fix.is_detail,
+            ask=fix.ask,
+            action=fix.action,
+            rows=fix.rows,
+            result=fix.result,
+            warning=fix.warning,
+            sentences=fix.sentences,
+        )
 
-def fix_json(fix: Fix) -> FixJson:
-    """Return the published form of a fix."""
-    trial = fix.trial
-    delivery = fix.delivery
-    return FixJson(
-        nodes=trial.best_nodes,
-        steps=tuple(map(step_json, delivery.steps)),
-        replayed=fix.is_simulated,
-        outcome=trial.outcome,
-        is_estimate=trial.is_estimate,
-        harm=fix.reason_to_avoid,
-        dips=trial.price.dips,
-        rule=fix.rule,
-        added_nodes=delivery.added_nodes,
-        diffs=delivery.diffs,
-        helm_arguments=delivery.helm_arguments,
-        remedy_kind=fix.remedy_kind,
-        approach=fix.remedy_kind.approach,
-        complete=fix.solves_problem,
-        lasts=trial.is_lasting,
-        evicts=trial.evicted_pods,
-        effects=trial.effects,
-        waiting_count=trial.waiting_count,
-        placed_count=trial.placed_count,
-        other_placed_count=trial.other_placed_count,
-        kind=fix.statement_kind,
-        cost=fix.cost,
-        message=fix.message,
-        is_detail=fix.is_detail,
-        ask=fix.ask,
-        action=fix.action,
-        rows=fix.rows,
-        result=fix.result,
-        warning=fix.warning,
-        sentences=fix.sentences,
-    )
+
+@published_form_of(AddedNodes)
+class AddedNodesJson(Record):
+    """Equal nodes that a fix adds."""
+
+    count: int
+    pool: str
+    """The pool that they join; empty if they need a new one."""
+    zone: str
+    """The zone in which they must be; empty if any will do."""
+    machine_type: str
+    """Their instance type or size; empty if they need a new pool."""
+
+    @classmethod
+    def convert(cls, nodes: AddedNodes) -> Self:
+        return cls(
+            count=nodes.count, pool=nodes.pool, zone=nodes.zone, machine_type=nodes.machine_type
+        )
 
 
-def step_json(step: Step) -> StepJson:
-    """Return the published form of a step."""
-    return StepJson(
-        code=step.code,
-        message=step.message,
-        target=step.target,
-        patch=step.patch,
-        command=step.command,
-        prerequisite=step.prerequisite,
-        wait=step.wait,
-        confirm=step.confirm_command,
-        owner=step.owner,
-        deployed_by=step.deployed_by,
-        scaled_by=step.scaled_by,
-        by_hand=_describe_change_by_hand(step),
-    )
+@published_form_of(RejectedFix)
+class RejectedFixJson(Record):
+    """Edits that were proposed, but that a rule has left out."""
+
+    message: str
+    """The edits in words, such as "uncordon n1"."""
+    rule: str
+    """The name of the rule that has left the edits out, such as "does-not-help"."""
+    reason: str
+    """What that rule says."""
+
+    @classmethod
+    def convert(cls, fix: RejectedFix) -> Self:
+        return cls(message=fix.message, rule=fix.rule, reason=fix.reason)
+
+
+@published_form_of(Fixes)
+class FixesJson(Record):
+    """The fixes that a search found, in the order in which to try them."""
+
+    items: tuple[Fix, ...]
+    avoid: tuple[Fix, ...]
+    """Fixes that would also work, but do harm."""
+    rejected: tuple[RejectedFix, ...]
+    """One example of each kind of edits that a rule has left out."""
+    replays: int
+    """Number of sets of edits that were replayed."""
+    limit_hit: bool
+    """Whether the search stopped at the work limit, so that other fixes may exist."""
+    moves: MoveOutcome | None
+    """How the search for pods to move has ended; null if there was none."""
+    tempting: tuple[str, ...]
+    """Warnings against what people often try in such an incident, the worst first."""
+    check: tuple[Row, ...]
+    """The Check rows that say where to look, if there is no fix."""
+    message: str
+    """The heading of the list of fixes. If the list is empty, it says why."""
+    why_no_way_back: str
+    """The sentence that it is too late to take the culprit's change back; otherwise empty."""
+
+    @classmethod
+    def convert(cls, fixes: Fixes) -> Self:
+        return cls(
+            items=fixes.items,
+            avoid=fixes.avoid,
+            rejected=fixes.rejected,
+            replays=fixes.replays,
+            limit_hit=fixes.limit_hit,
+            moves=fixes.moves,
+            tempting=fixes.tempting,
+            check=fixes.check,
+            message=fixes.message,
+            why_no_way_back=fixes.why_no_way_back,
+        )
+
+
+@published_form_of(Diff)
+class DiffJson(Record):
+    """A change of a manifest, as lines of YAML."""
+
+    owner: str
+    """The object whose manifest changes, such as "Deployment web"."""
+    path: str
+    """The field below which the lines belong, such as "spec.template.spec"."""
+    lines: tuple[str, ...]
+    """The lines. Each begins with "+" (add), "-" (remove) or a space (context)."""
+
+    @classmethod
+    def convert(cls, diff: Diff) -> Self:
+        return cls(owner=diff.owner, path=diff.path, lines=diff.lines)
 
 
 def _describe_change_by_hand(step: Step) -> str:
