@@ -128,6 +128,7 @@ class LinkCode(StrEnum):
     SERVICE_PODS = "service-pods"
     MOVED_PORT = "moved-port"
     MOVED_TARGET_PORT = "moved-target-port"
+    NEW_SERVICE_PORT = "new-service-port"
     POLICY_ADDRESS = "policy-address"
     POLICY_ROUTE = "policy-route"
     PORT_OF_OLD_PODS = "port-of-old-pods"

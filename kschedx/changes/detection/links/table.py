@@ -16,6 +16,7 @@ from kschedx.changes.detection.links import (
     monitors,
     mounts,
     network_policies,
+    new_services,
     probes,
     routes,
     services,
@@ -137,6 +138,15 @@ LINK_KINDS: Final[Sequence[LinkKind]] = (
         find=target_ports.find_links,
         explain=target_ports.explain_old_pods,
         moment=Moment.DURING,
+    ),
+    # A new Service to the names of its pods' ports.
+    LinkKind(
+        code=LinkCode.NEW_SERVICE_PORT,
+        verdict=Verdict.CAUTION,
+        is_touched_by=new_services.is_touched_by,
+        reads=(),
+        find=new_services.find_links,
+        explain=new_services.explain,
     ),
     # A claim among a workload's volumes to a container that mounts it.
     LinkKind(

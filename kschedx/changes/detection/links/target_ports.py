@@ -81,13 +81,14 @@ def find_links(cluster: LinkedCluster, namespaces: Collection[str]) -> Iterator[
         for service in cluster.objects(Service, namespace):
             if not service.has_endpoints:
                 continue
-            for pods in _selected(service, cluster):
+            for pods in selected_pods(service, cluster):
                 for port in service.spec.ports:
                     if isinstance(number := target_of(port), int):
                         yield _link(service, port, number, pods)
 
 
-def _selected(service: Service, cluster: LinkedCluster) -> list[PodSource]:
+def selected_pods(service: Service, cluster: LinkedCluster) -> list[PodSource]:
+    """Return the pods that a Service selects, unless their workload is switched off."""
     selected = cluster.selected_by(service.namespace, service.spec.selector)
     return [pods for pods in selected if not pods.is_switched_off]
 
@@ -138,7 +139,9 @@ def _ends_of(link: Link, change: LinkedChange) -> _Ends | None:
     pods = change.after.pod_source(key.pods)
     if not (old and new and pods and old.has_endpoints):
         return None
-    old_pods = _predecessor(pods, _selected(old, change.before), _selected(new, change.after))
+    old_pods = _predecessor(
+        pods, selected_pods(old, change.before), selected_pods(new, change.after)
+    )
     ports = [
         port
         for port in new.spec.ports
@@ -186,7 +189,7 @@ def _by_number(ends: _Ends, port: DeclaredPort) -> Repair:
 
 def _describe_pods(ends: _Ends, change: LinkedChange) -> str:
     """Return the words for the pods of a link, which name their workload if there are others."""
-    has_one_workload = len(_selected(ends.service, change.after)) == 1
+    has_one_workload = len(selected_pods(ends.service, change.after)) == 1
     is_same = has_one_workload and ends.pods.name == ends.old_pods.name
     return "its pods" if is_same else f"the pods of {ends.pods.name}"
 

@@ -10,6 +10,7 @@ from tests.changes.detection.links.app import (
     READY,
     TARGET,
     Case,
+    added,
     assessment_of,
     in_spec,
     variable,
@@ -18,7 +19,19 @@ from tests.changes.detection.links.app import (
 DEFAULT_TARGET = ("port: 80, targetPort: 8080", "port: 8080"), ("number: 80}", "number: 8080}")
 HEADLESS = "  selector: {app: store}", "  clusterIP: None\n  selector: {app: store}"
 
+
+def new_service(ports, spec=""):
+    head = "apiVersion: v1\nkind: Service\nmetadata: {name: direct, namespace: shop}"
+    return added(f"{head}\nspec: {{{spec}selector: {{app: store}}, ports: [{ports}]}}")
+
+
+MISNAMED = "{name: a, port: 80, targetPort: web}"
+
 CASES = {
+    "a new Service names their port": Case(new_service("{port: 80, targetPort: http}")),
+    "a misnamed port is there already": Case(
+        ("store:1.0", "store:1.1"), before=[new_service(MISNAMED)]
+    ),
     "the port moves without the Service": Case(
         PORT, READY, LIVE, verdict="unsafe", says="from 8080 to 9090, but the Service still sends"
     ),
@@ -83,6 +96,25 @@ CASES = {
 @pytest.mark.parametrize("name", CASES)
 def test_every_command_gives_the_verdict(name, tmp_path):
     CASES[name].verify(tmp_path)
+
+
+@pytest.mark.parametrize(
+    "service",
+    [
+        new_service(MISNAMED + ", {name: b, port: 81, targetPort: http}"),
+        new_service(MISNAMED, "clusterIP: None, "),
+    ],
+    ids=["a feature that is off", "the dummy port of a headless Service"],
+)
+def test_a_new_service_may_have_a_port_that_leads_nowhere(service, tmp_path):
+    Case(service).verify(tmp_path, only=("try", "check"))
+
+
+def test_a_new_service_that_names_no_port_of_its_pods_is_a_caution(tmp_path):
+    case = Case(new_service(MISNAMED), verdict="caution", says="may get no endpoints")
+
+    case.verify(tmp_path, only=("try", "check"))
+    Case(new_service(MISNAMED), verdict="not-checked").verify(tmp_path, only=("no cluster",))
 
 
 MOVE_PODS = (
