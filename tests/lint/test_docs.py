@@ -11,11 +11,15 @@ README = (ROOT / "README.md").read_text()
 LINK = re.compile(r"\]\((?!https?:)([^)#]*)(?:#([^)]+))?\)")
 MANUAL = sorted([*ROOT.glob("docs/*.md"), *ROOT.glob("docs/reference/*.md")])
 FOR_DEVELOPERS = {"architecture.md", "benchmarks.md"}
+JUDGES = ROOT / "tests/judges/README.md"
+STORED_FORMATS = ROOT / "tests/fixtures/compatibility/README.md"
+COMMIT = re.compile(r"(?<![\w-])(?=[a-f]*\d)[0-9a-f]{7,40}(?![\w-])")
+MAX_README_LINES = 170
 
 
 def test_no_link_in_the_docs_is_dead() -> None:
     dead = []
-    for page in PAGES:
+    for page in [*PAGES, JUDGES, STORED_FORMATS]:
         for file, heading in LINK.findall(page.read_text()):
             target = page.parent / file if file else page
             titles = re.findall(r"^#+ (.+)", target.read_text(), re.M) if heading else []
@@ -111,10 +115,52 @@ def test_pages_for_users_do_not_lead_into_the_code() -> None:
     assert found == []
 
 
-def test_page_on_accuracy_names_the_commit_of_each_figure() -> None:
-    page = (ROOT / "docs" / "accuracy.md").read_text(encoding="utf-8")
-    figures, _, _ = page.partition("## Known limits")
-    rows = re.findall(r"^\| .*(?<!\| commit \|)$", figures, re.MULTILINE)
+def test_no_page_for_users_names_more_than_one_commit() -> None:
+    named = {}
+    for page in [ROOT / "README.md", ROOT / "CHANGELOG.md", *MANUAL]:
+        # Screens and quoted messages have hashes and long numbers that are no commits.
+        prose = re.sub(r"(?ms)^```.*?^```|^>[^\n]*", "", page.read_text())
+        named[page.relative_to(ROOT).as_posix()] = set(COMMIT.findall(prose))
 
-    assert len(rows) >= 10
-    assert [row for row in rows if not re.search(r" [0-9a-f]{8,} \|$", row)] == []
+    assert {page: commits for page, commits in named.items() if len(commits) > 1} == {}
+
+
+def test_readme_is_short() -> None:
+    assert len(README.splitlines()) <= MAX_README_LINES
+
+
+def test_readme_says_in_three_sentences_how_often_kschedx_is_right() -> None:
+    section = README.partition("## How often is it right?")[2].partition("\n## ")[0]
+    accuracy = (ROOT / "docs/accuracy.md").read_text()
+    figures = re.findall(r"\b\d+ of \d+ answers", " ".join(section.split()))
+
+    assert len(re.findall(r"\.\s", section)) == 3
+    assert "model-labelled" in section
+    assert "](docs/accuracy.md)" in section
+    assert figures
+    assert [figure for figure in figures if figure not in accuracy] == []
+
+
+def test_each_figure_of_the_manual_has_its_commit_beside_the_judges() -> None:
+    figures = (ROOT / "docs/accuracy.md").read_text().partition("## Known limits")[0]
+    subjects = re.findall(r"^\| (.+?) \|.*\n(?!\|---)", figures, re.M)
+    dated = re.findall(
+        r"^\| (.+?) \| \[in the manual\].* [0-9a-f]{8,} \|$", JUDGES.read_text(), re.M
+    )
+
+    assert subjects
+    assert sorted(subject.replace("../../docs/", "") for subject in dated) == sorted(subjects)
+
+
+def test_pages_for_developers_link_to_the_rule_on_old_names() -> None:
+    pages = ["CONTRIBUTING.md", "RELEASING.md", "docs/decisions/0012-answers-are-cards.md"]
+    link = "compatibility.md#what-an-update-keeps)"
+
+    assert [page for page in pages if link not in (ROOT / page).read_text()] == []
+
+
+def test_table_of_stored_formats_has_each_folder_of_fixtures() -> None:
+    folders = {path.name for path in STORED_FORMATS.parent.iterdir() if path.is_dir()}
+    listed = re.findall(r"\| (\w+) \| [0-9a-f]{8,} \|$", STORED_FORMATS.read_text(), re.M)
+
+    assert set(listed) == folders

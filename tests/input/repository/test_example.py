@@ -18,9 +18,7 @@ from tests.input.repository.trees import commit, git, needs_programs
 from tests.questions import ask
 
 ROOT = Path(__file__).parents[3]
-PAGES = [
-    ROOT / name for name in ("README.md", "docs/ci.md", "docs/snapshots.md", "docs/what-if.md")
-]
+PAGES = [ROOT / "docs" / name for name in ("ci.md", "snapshots.md", "what-if.md")]
 TRANSCRIPT = re.compile(r"^(```console\n\$ cd (\S+)\n\$ kschedx ([^\n]*)\n)(.*?)^```", re.M | re.S)
 
 # These commands need a commit or write a file, so they run in a copy of the example.
