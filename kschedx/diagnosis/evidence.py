@@ -25,19 +25,15 @@ from kschedx.diagnosis.forecasts.if_pods_leave import (
 )
 from kschedx.diagnosis.forecasts.waiting import WaitingSimulations, has_moving_pod
 from kschedx.diagnosis.leads.actors import Actor, find_actor
-from kschedx.diagnosis.rejections.also_blocked import AlsoBlocked
 from kschedx.diagnosis.rejections.funnel import (
     Funnel,
     RejectionGroup,
     funnel_of,
     resource_changes_funnel,
 )
+from kschedx.diagnosis.rejections.further_blockers import FurtherBlockers
 from kschedx.diagnosis.remark import CauseIndex
-from kschedx.diagnosis.reported.agreement import (
-    Agreement,
-    ReplayedResult,
-    compare_with_recorded,
-)
+from kschedx.diagnosis.reported.agreement import Agreement, ReplayedResult, compare_with_recorded
 from kschedx.diagnosis.reported.gaps import InputGap
 from kschedx.diagnosis.reported.placement import Nomination, Placement
 from kschedx.diagnosis.reported.recorded import RecordedMessage, recorded_message
@@ -113,7 +109,7 @@ class Evidence(Record, dict=True):
     """The pod's state on its node; None if the pod still needs a node."""
     nomination: Nomination | None = None
     """The pod's nominated node, and what it waits for there; None if it has no such node."""
-    further_blockers: AlsoBlocked | None = None
+    further_blockers: FurtherBlockers | None = None
     """For a pod that is rejected before any node is checked, what would block it after that."""
     evidence_if_tried: Evidence | None = None
     """For a pod that the scheduler skips, such as a gated one, the results if it were tried."""

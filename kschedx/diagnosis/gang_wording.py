@@ -16,7 +16,7 @@ from kschedx.base.words import format_count, inflect, join_few_names, noun_and_n
 from kschedx.diagnosis.evidence import Evidence
 from kschedx.diagnosis.forecasts.outlook import STAYS, Outlook, waiting_outlook
 from kschedx.diagnosis.rejections.funnel import FunnelStage, RejectionGroup
-from kschedx.diagnosis.rejections.funnel_rows import describe_rejection
+from kschedx.diagnosis.rejections.predicates import describe_rejection
 from kschedx.model.api.quantity import CPU
 from kschedx.model.cluster.wording.units import Unit
 from kschedx.replay.engine.causes import queues

@@ -13,13 +13,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 
 from kschedx.base.record import Record, replace
-from kschedx.base.words import (
-    format_count,
-    inflect,
-    join_few_names,
-    join_names,
-    noun_and_names,
-)
+from kschedx.base.words import format_count, inflect, join_few_names, join_names, noun_and_names
 from kschedx.diagnosis.evidence import Evidence
 from kschedx.diagnosis.forecasts.outlook import Outlook, waiting_outlook
 from kschedx.diagnosis.gang_evictions import NoEviction, why_no_eviction
@@ -32,7 +26,7 @@ from kschedx.diagnosis.gang_wording import (
 )
 from kschedx.diagnosis.leads.lead import Lead
 from kschedx.diagnosis.rejections.blockers import Blocker, ReportedCause, blockers
-from kschedx.diagnosis.rejections.funnel_rows import name_or_count
+from kschedx.diagnosis.rejections.predicates import name_or_count
 from kschedx.diagnosis.reported.recorded import quoted_reason
 from kschedx.diagnosis.topic import Topic, TopicParagraph
 from kschedx.model.api.meta import Object

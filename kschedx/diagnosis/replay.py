@@ -21,9 +21,8 @@ from kschedx.diagnosis.forecasts.if_pods_leave import (
     simulate_recreating_outdated,
 )
 from kschedx.diagnosis.forecasts.waiting import WaitingSimulations
-from kschedx.diagnosis.rejections.also_blocked import also_blocked
 from kschedx.diagnosis.rejections.blockers import causes_of
-from kschedx.diagnosis.rejections.node_report import PodOnNode, evictions_on, node_report
+from kschedx.diagnosis.rejections.further_blockers import find_further_blockers
 from kschedx.diagnosis.reported.placement import (
     Nomination,
     Placement,
@@ -43,7 +42,6 @@ from kschedx.model.cluster.storage.attachments import (
 )
 from kschedx.model.cluster.storage.claims import named_claims
 from kschedx.model.cluster.views.cluster_view import ClusterView
-from kschedx.model.cluster.views.node_view import NodeView
 from kschedx.model.cluster.views.pod_view import PodView
 from kschedx.model.cluster.wording.references import TerminatingPod
 from kschedx.model.snapshot.snapshot import Snapshot
@@ -68,19 +66,17 @@ class ReplayHelpers(Record):
     """Whether the user has asked to leave the autoscaler out."""
 
 
-def replay_pod(  # noqa: PLR0913 - two are options
+def replay_pod(
     pod: Pod,
     cluster: ClusterView,
     scheduler: Scheduler,
     helpers: ReplayHelpers,
     *,
-    with_nodes: bool,
     with_drift: bool,
 ) -> Evidence:
     """Return a pod's scheduling attempt with its what-if scenarios, or its state on its node.
 
-    If the pod is rejected before any node is checked, `with_nodes` keeps what each single node
-    would say after that. `with_drift` checks whether a pod that has a node still fits it.
+    `with_drift` checks whether a pod that has a node still fits it.
     """
     view = cluster.view(pod)
     abilities = scheduler.abilities
@@ -108,7 +104,7 @@ def replay_pod(  # noqa: PLR0913 - two are options
     # rejects this pod before it looks at nodes, as for a full queue, a new node does not help.
     new_node_may_help = attempt.prefilter_rejection is None or Ability.FILTER_NODE in abilities
     evidence = replace(
-        _with_further_causes(attempt, cluster, scheduler, with_nodes=with_nodes),
+        _with_further_causes(attempt, cluster, scheduler),
         nomination=nomination_of(view, cluster, scheduler),
         replay_pod=helpers.replay_other_pod,
         waiting_simulations=helpers.waiting,
@@ -129,7 +125,7 @@ def replay_pod(  # noqa: PLR0913 - two are options
     )
     if attempt.pre_enqueue_rejection is None or pod.terminating or not knows_nodes:
         return evidence
-    return _with_result_if_tried(evidence, pod, scheduler, with_nodes=with_nodes)
+    return _with_result_if_tried(evidence, pod, scheduler)
 
 
 def _attempt_without_nodes(view: PodView, cluster: ClusterView, scheduler: Scheduler) -> Attempt:
@@ -147,28 +143,24 @@ def _attempt_without_nodes(view: PodView, cluster: ClusterView, scheduler: Sched
     return untried
 
 
-def _with_result_if_tried(
-    evidence: Evidence, pod: Pod, scheduler: Scheduler, *, with_nodes: bool
-) -> Evidence:
+def _with_result_if_tried(evidence: Evidence, pod: Pod, scheduler: Scheduler) -> Evidence:
     """Add what would happen if the scheduler tried a pod that it skips.
 
     Such a pod is gated, names another scheduler, or waits for its ResourceClaims to be created.
     """
     cluster = evidence.cluster
-    schedulable_pod, new_claims = with_claims(_as_schedulable(pod, scheduler), cluster.snapshot)
+    schedulable_pod, new_claims = with_claims(as_schedulable(pod, scheduler), cluster.snapshot)
     if new_claims:
         cluster = cluster.with_objects(new_claims)
     attempt = scheduler.attempt(cluster.view(schedulable_pod), cluster)
     if attempt.pre_enqueue_rejection is not None:
         return evidence
-    if_tried = _with_further_causes(attempt, cluster, scheduler, with_nodes=with_nodes)
+    if_tried = _with_further_causes(attempt, cluster, scheduler)
     reason = "" if attempt.best_nodes else diagnose(if_tried).reason(if_tried)
     return replace(evidence, evidence_if_tried=if_tried, reason_if_tried=reason)
 
 
-def _with_further_causes(
-    attempt: Attempt, cluster: ClusterView, scheduler: Scheduler, *, with_nodes: bool
-) -> Evidence:
+def _with_further_causes(attempt: Attempt, cluster: ClusterView, scheduler: Scheduler) -> Evidence:
     """Return the evidence for an attempt, with the causes that an early rejection would hide.
 
     If PreFilter has rejected the pod, such as for an unbound claim, the scheduler checks no node.
@@ -181,13 +173,11 @@ def _with_further_causes(
         or Ability.FILTER_NODE not in scheduler.abilities
     ):
         return Evidence(attempt, cluster)
-    further_causes = also_blocked(
-        scheduler.hypothetical_rules(pod, cluster), pod, cluster, with_nodes=with_nodes
-    )
+    further_causes = find_further_blockers(scheduler.hypothetical_rules(pod, cluster), cluster)
     return Evidence(attempt, cluster, further_blockers=further_causes)
 
 
-def _as_schedulable(pod: Pod, scheduler: Scheduler) -> Pod:
+def as_schedulable(pod: Pod, scheduler: Scheduler) -> Pod:
     """Return the pod without gates, and with a schedulerName that selects this scheduler."""
     name = pod.spec.scheduler_name
     served = scheduler.scheduler_names
@@ -280,21 +270,3 @@ def nomination_of(view: PodView, cluster: ClusterView, scheduler: Scheduler) -> 
     except CycleError:
         return nomination
     return replace(nomination, fits_after=not verdicts, then=causes_of(verdicts))
-
-
-def replay_on_node(
-    pod: Pod, node: NodeView, cluster: ClusterView, scheduler: Scheduler
-) -> PodOnNode:
-    """Evaluate each scheduling rule for one pod on one node, as if it were not scheduled yet."""
-    scheduler.require(Ability.FILTER_NODE)
-    view, cluster_without_pod = as_new_pod(_as_schedulable(pod, scheduler), cluster)
-    rules = scheduler.hypothetical_rules(view, cluster_without_pod)
-    report = node_report(view, cluster_without_pod.nodes[node.name], cluster_without_pod, rules)
-    if scheduler.pre_enqueue_rejection(cluster.view(pod), cluster) is not None:
-        report = replace(report, supposes=("the scheduler tries the pod", *report.supposes))
-    if report.error:
-        return report
-    eviction, victims = evictions_on(
-        node.name, scheduler.attempt(view, cluster_without_pod).preemption
-    )
-    return replace(report, eviction=eviction, victims=victims)

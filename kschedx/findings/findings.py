@@ -17,7 +17,6 @@ from kschedx.advice.fixes import RejectedFix
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import Record, replace
 from kschedx.base.words import as_sentence_unless_ended
-from kschedx.changes.deploy.target import WorkloadDifference
 from kschedx.changes.verdicts.assessment import Assessment
 from kschedx.changes.verdicts.doubt_subject import Uncertainty
 from kschedx.changes.verdicts.origin import RiskOrigin
@@ -26,7 +25,6 @@ from kschedx.model.cluster.wording.command_line import (
     NO_COMMAND,
     CommandLine,
 )
-from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.snapshot.field_path import ManifestField
 from kschedx.model.snapshot.snapshot import Source
 from kschedx.replay.simulate.effect import LastingLoss, lasting_losses
@@ -227,16 +225,6 @@ def _fix_lines(fix: Fix) -> Iterator[str]:
         if not row.is_detail:
             yield f"{row.label}: {row.text}".rstrip()
             yield from row.lines
-
-
-class Checked(Record):
-    """A workload in the manifests that the check looked at."""
-
-    object: ObjectName
-    place: Source | None
-    """The position in the manifests at which the workload begins."""
-    change: WorkloadDifference
-    """The way in which the manifest differs from the workload in the cluster."""
 
 
 def format_position(place: Source | None) -> str:

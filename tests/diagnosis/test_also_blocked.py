@@ -5,7 +5,6 @@ from typing import Any
 import pytest
 
 from kschedx.answers.pending.why import WhyQuestion, why
-from kschedx.diagnosis.rejections.node_report import RuleResult
 from kschedx.diagnosis.reported.agreement import AgreementStatus
 from kschedx.diagnosis.situation import Situation
 from kschedx.model.api.devices import (
@@ -19,6 +18,7 @@ from kschedx.model.api.meta import Object, ObjectMeta
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.release import Release
 from kschedx.output.reports.explanation import Explanation
+from kschedx.output.reports.node_results import RuleResult
 from tests.builders import node, pod, snapshot
 from tests.builders import replay as replay_of
 from tests.builders import setup as setup_of

@@ -12,6 +12,7 @@ from operator import attrgetter
 from typing import Final
 
 from kschedx.advice.searches.change_fixes import ChangeFixes
+from kschedx.answers.any_change.already_broken import broken_workloads
 from kschedx.answers.any_change.assessed_with_use import assess_with_pod_metrics
 from kschedx.answers.nodes.drain import DrainPlan, DrainReporter
 from kschedx.answers.question.limited import with_work_limit
@@ -32,7 +33,6 @@ from kschedx.changes.deploy.kubectl.reader import Script
 from kschedx.changes.deploy.run_script import CommandEnd
 from kschedx.changes.deploy.simulated import ScriptRun, SimulatedScript
 from kschedx.changes.deploy.write_manifests import WriteManifests
-from kschedx.changes.detection.already_broken import broken_workloads
 from kschedx.changes.detection.assess import assess
 from kschedx.changes.detection.card import card_rows_with_grace_periods, main_summary
 from kschedx.changes.detection.if_harmless import answer_outlook
@@ -41,7 +41,6 @@ from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.detection.runs import as_script_run
 from kschedx.changes.scenarios.rollout.analysis import ready_clause
 from kschedx.changes.scenarios.summary import Summary
-from kschedx.changes.verdicts.broken_workload import BrokenWorkload
 from kschedx.changes.verdicts.outcomes import change_outcome
 from kschedx.changes.verdicts.risk import ChangeOutcome, RiskCode, Verdict
 from kschedx.model.api.meta import DEFAULT_NAMESPACE
@@ -51,7 +50,7 @@ from kschedx.model.snapshot.kinds import LINK_END_BY_NAME
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.model.snapshot.wanted_kind import WantedKind
 from kschedx.output.reports.settled import OnSettled, Settled, ignore_unfinished
-from kschedx.output.reports.what_if import ScriptReport, TriedCommand
+from kschedx.output.reports.what_if import BrokenWorkload, ScriptReport, TriedCommand
 from kschedx.replay.simulate.effect_reader import workload_of_event
 from kschedx.replay.simulate.initial_state import SIMULATED_UID_PREFIX
 

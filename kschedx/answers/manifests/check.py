@@ -52,7 +52,7 @@ from kschedx.findings.assumed_cluster import (
 from kschedx.findings.baseline import with_current_names
 from kschedx.findings.check import add_fixes, compare_with_base, find, merge_removal_cases
 from kschedx.findings.fields import with_fields
-from kschedx.findings.findings import Checked, CheckOutcome, Finding, worse_than
+from kschedx.findings.findings import CheckOutcome, Finding, worse_than
 from kschedx.findings.rules import NOT_CHECKED, RULE_OF_TOPIC, is_error, outcome_of
 from kschedx.findings.settings import CheckSettings
 from kschedx.input.files.manifests import Manifests
@@ -60,7 +60,7 @@ from kschedx.model.api.node import Node
 from kschedx.model.api.optional import QUEUE_LABEL
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.snapshot.snapshot import Snapshot, Source
-from kschedx.output.reports.check import CheckReport
+from kschedx.output.reports.check import Checked, CheckReport
 
 
 def check(snapshot: Snapshot, change: ManifestChange, setup: Setup) -> CheckReport:

@@ -13,11 +13,11 @@ from kschedx.base.record import Record, replace
 from kschedx.base.work import SearchKind
 from kschedx.changes.detection.new_pods.additions import AssumedAddition, notes_on_additions
 from kschedx.changes.verdicts.assumption import Assumption
-from kschedx.findings.findings import Checked, CheckOutcome, Finding
+from kschedx.findings.findings import CheckOutcome, Finding
 from kschedx.findings.rules import with_verdict_of_warning
 from kschedx.findings.settings import CheckSettings
 from kschedx.model.cluster.wording.references import ObjectName
-from kschedx.output.reports.check import CheckReport, Coverage
+from kschedx.output.reports.check import Checked, CheckReport, Coverage
 
 
 class CheckedApply(Record):

@@ -16,40 +16,23 @@ from kschedx.base.record import replace
 from kschedx.diagnosis.diagnoses.table import all_remarks
 from kschedx.diagnosis.evidence import Evidence
 from kschedx.diagnosis.forecasts.outlook import old_pods_outlook
-from kschedx.diagnosis.forecasts.preemption_rows import (
-    low_priority_row,
-    priority_row,
-)
+from kschedx.diagnosis.forecasts.preemption_rows import low_priority_row, priority_row
 from kschedx.diagnosis.forecasts.priority_claim import outranks_running_pods
 from kschedx.diagnosis.investigation import Investigation, investigate
 from kschedx.diagnosis.outage import down_workload
-from kschedx.diagnosis.rejections.all_nodes import (
-    NO_LONGER_TRIED,
-    filter_results,
-)
-from kschedx.diagnosis.rejections.blockers import (
-    node_results,
-    traces_of_all_nodes,
-)
-from kschedx.diagnosis.rejections.funnel_rows import (
-    ClosestNode,
-    describe_shortfalls,
-    funnel_rows,
-)
+from kschedx.diagnosis.rejections.all_nodes import NO_LONGER_TRIED, filter_results
+from kschedx.diagnosis.rejections.blockers import traces_of_all_nodes
 from kschedx.diagnosis.reported.agreement import Agreement
-from kschedx.diagnosis.resources.requests import (
-    fragmentations,
-    resource_requests,
-)
+from kschedx.diagnosis.resources.requests import resource_requests
 from kschedx.diagnosis.situation import FITS_NO_NODE, Situation
 from kschedx.model.cluster.wording.references import ObjectName, PodReference
 from kschedx.model.cluster.workloads.pod_workload import top_workload
-from kschedx.output.reports.explanation import (
-    Explanation,
-    ExplanationSummary,
-    ReportedDiagnosis,
-)
+from kschedx.output.reports.also_blocked import also_blocked
+from kschedx.output.reports.explanation import Explanation, ExplanationSummary, ReportedDiagnosis
+from kschedx.output.reports.funnel import funnel_rows
+from kschedx.output.reports.node_results import node_results
 from kschedx.output.reports.pod_verdict import PodVerdict
+from kschedx.output.reports.scarce_room import ClosestNode, describe_shortfalls, fragmentations
 from kschedx.rows.row import Row
 
 
@@ -136,7 +119,7 @@ def describe(
         nomination=evidence.nomination,
         not_modelled=attempt.not_modelled,
         otherwise=_explain_if_tried(evidence, with_nodes=with_nodes),
-        also_blocked=evidence.further_blockers,
+        also_blocked=also_blocked(evidence, with_nodes=with_nodes),
         requests=resource_requests(attempt.pod),
         nodes=node_results(traces, attempt.scores, attempt.pod, cluster) if with_nodes else (),
     )

@@ -93,9 +93,7 @@ class Replay:
         `with_nodes` lists every node in the result. `with_fixes` searches for fixes, and
         `all_fixes` continues that search after the first few.
         """
-        investigation = investigate(
-            self.evidence(pod, with_nodes=with_nodes, with_remedies=with_fixes)
-        )
+        investigation = investigate(self.evidence(pod, with_remedies=with_fixes))
         described = describe(investigation, with_nodes=with_nodes)
         without_fixes = described.explanation(described.alone)
         if not with_fixes:
@@ -135,12 +133,7 @@ class Replay:
         return PodFixes(fixes, scale_up, what_if)
 
     def evidence(
-        self,
-        pod: Pod,
-        *,
-        with_nodes: bool = False,
-        with_remedies: bool = False,
-        with_drift: bool = True,
+        self, pod: Pod, *, with_remedies: bool = False, with_drift: bool = True
     ) -> Evidence:
         """Collect the facts to diagnose one pod: its scheduling attempt and what-if scenarios.
 
@@ -154,9 +147,7 @@ class Replay:
             autoscaler.predict_scale_up if autoscaler else None,
             self._settings.ignored,
         )
-        evidence = replay_pod(
-            pod, self.cluster, self.scheduler, helpers, with_nodes=with_nodes, with_drift=with_drift
-        )
+        evidence = replay_pod(pod, self.cluster, self.scheduler, helpers, with_drift=with_drift)
         if with_remedies:
             evidence = replace(evidence, is_explained_in_full=True)
             if evidence.replay_autoscaler:  # The autoscaler is replayed for this pod.

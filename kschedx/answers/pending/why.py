@@ -62,12 +62,8 @@ from kschedx.answers.question.targets import (
 from kschedx.base.errors import KschedxError
 from kschedx.base.parallel import ParallelMap, map_sequentially
 from kschedx.base.record import Record, field, replace
-from kschedx.base.words import (
-    OnProgress,
-    no_progress,
-)
+from kschedx.base.words import OnProgress, no_progress
 from kschedx.diagnosis.investigation import Investigation, investigate
-from kschedx.diagnosis.replay import replay_on_node
 from kschedx.diagnosis.reported.placement import rejected_pods
 from kschedx.model.api.core import Namespace
 from kschedx.model.api.meta import Object
@@ -389,6 +385,8 @@ def _explain_object(
         if isinstance(target, Pod):
             return _explain_pod(target, question, replays)
         return _explain_workload(target, question, replays)
+    from kschedx.answers.pending.one_node import replay_on_node
+
     node = find_node(snapshot, question.node)
     if not isinstance(target, Pod):
         groups, state = _explain_workload(target, question.without_previews(), replays)
@@ -396,7 +394,7 @@ def _explain_object(
             return groups, state
         target = snapshot.all(Pod)[groups.explanations[0].pod.key]
     replay = replays.for_pod(target)
-    investigation = investigate(replay.evidence(target, with_nodes=question.with_nodes))
+    investigation = investigate(replay.evidence(target))
     groups = _group_of_one(target, investigation, question, replays)
     view = replay.cluster.nodes[node.name]
     return groups, OneObject(node=replay_on_node(target, view, replay.cluster, replay.scheduler))
@@ -405,9 +403,7 @@ def _explain_object(
 def _explain_pod(
     pod: Pod, question: WhyQuestion, replays: AllReplays
 ) -> tuple[PodGroups, OneObject]:
-    evidence = replays.for_pod(pod).evidence(
-        pod, with_nodes=question.with_nodes, with_remedies=question.with_fixes
-    )
+    evidence = replays.for_pod(pod).evidence(pod, with_remedies=question.with_fixes)
     investigation = investigate(evidence)
     siblings = count_siblings(pod, evidence, replays)
     # Show the verdict early. The full explanation is slower, as it simulates what waiting brings.
@@ -571,8 +567,7 @@ class _Explainer(Record):
         return self.question.with_fixes and self.question.target is not None
 
     def _investigate(self, replay: Replay, pod: Pod) -> Investigation:
-        options = {"with_nodes": self.question.with_nodes, "with_remedies": self._wants_fixes}
-        return investigate(replay.evidence(pod, **options, with_drift=False))
+        return investigate(replay.evidence(pod, with_remedies=self._wants_fixes, with_drift=False))
 
     def with_fixes(self, groups: PodGroups, *, has_workload_fixes: bool = False) -> PodGroups:
         """Add the fixes for each group of pods, or only for the first if no other is shown."""

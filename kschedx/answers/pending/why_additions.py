@@ -24,11 +24,12 @@ from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.storage import PersistentVolumeClaim
 from kschedx.model.api.workloads.workload import REVISION_LABEL
-from kschedx.model.cluster.status.surroundings import AlsoReported, Surroundings
+from kschedx.model.cluster.status.surroundings import Surroundings
 from kschedx.model.cluster.storage.claims import claim_name
 from kschedx.model.cluster.workloads.pod_workload import BARE_POD, top_workload
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.output.reports.explanation import ExplainedWorkload, Explanation
+from kschedx.output.reports.why import AlsoReported
 from kschedx.rows.row import Label, Row
 
 _UNKNOWN_RULES_NOTE: Final = (
@@ -130,7 +131,8 @@ def nearby_reports(
     )
     main = featured or workload
     is_solved = main is not None and _is_solved(main.fixes)
-    return surroundings.reports(only_own=is_solved or not has_problem)
+    present, earlier = surroundings.reports(only_own=is_solved or not has_problem)
+    return AlsoReported(present, earlier)
 
 
 def _is_solved(fixes: Fixes | None) -> bool:

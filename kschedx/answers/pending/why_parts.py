@@ -14,15 +14,14 @@ from typing import Protocol
 from kschedx.advice.fixes import Fixes
 from kschedx.answers.pending.explanation_parts import PodFixes
 from kschedx.base.record import Record, replace
-from kschedx.diagnosis.rejections.node_report import PodOnNode
 from kschedx.diagnosis.reported.placement import RejectedPods
 from kschedx.model.cluster.nodes.dead_nodes import DeadNodes
 from kschedx.model.cluster.nodes.held_nodes import HeldNode
-from kschedx.model.cluster.status.surroundings import AlsoReported
 from kschedx.output.reports.admission import AdmissionExplanation
 from kschedx.output.reports.explanation import ExplainedWorkload, Explanation
+from kschedx.output.reports.node_results import PodOnNode
 from kschedx.output.reports.overview import OverviewRow
-from kschedx.output.reports.why import WhyReport, featured_among, without_gated
+from kschedx.output.reports.why import AlsoReported, WhyReport, featured_among, without_gated
 from kschedx.replay.simulate.effect import Effect
 from kschedx.rows.row import Row
 

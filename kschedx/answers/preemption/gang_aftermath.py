@@ -22,12 +22,17 @@ from kschedx.model.cluster.scheduling.pod_groups import (
 from kschedx.model.cluster.wording.references import PodReference
 from kschedx.model.cluster.workloads.pod_workload import top_workload
 from kschedx.output.reports.gang_preemption import BrokenGang
+from kschedx.output.reports.victim_table import (
+    AFTERMATH_WORDS,
+    VictimLine,
+    VictimTable,
+    table_of_lines,
+)
 from kschedx.output.reports.victims import EvictedPod
 from kschedx.replay.engine.batch import GroupMember
 from kschedx.replay.simulate.batch_evictions import COUNTED_STATUSES, RESTART_JOB, BatchEvictions
 from kschedx.replay.simulate.victim import Aftermath
 from kschedx.rows.row import Label, Row
-from kschedx.rows.victim_table import AFTERMATH_WORDS, VictimLine, VictimTable, table_of_lines
 
 
 class Evictions(Record, dict=True):

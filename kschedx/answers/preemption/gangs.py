@@ -45,10 +45,10 @@ from kschedx.model.snapshot.snapshot import Snapshot, key_of
 from kschedx.output.reports.gang_preemption import GangPreemption, GangResult
 from kschedx.output.reports.preempt import PreemptReport
 from kschedx.output.reports.settled import Settled, ignore_unfinished
+from kschedx.output.reports.victim_table import VictimTable
 from kschedx.output.reports.victims import EvictedPod
 from kschedx.replay.engine.causes.queues import GroupMissing, GroupNotAdmitted
 from kschedx.rows.row import Label, Row, in_label_order
-from kschedx.rows.victim_table import VictimTable
 
 _RESULT_WITHOUT_EVICTIONS: Final = {
     GroupState.RUNS: GangResult.NOT_WAITING,

@@ -20,6 +20,7 @@ from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.cluster.workloads.pod_workload import workload_kind_and_name
 from kschedx.output.reports.explanation import ReportedDiagnosis
 from kschedx.output.reports.preempt_dry_run import PreemptionDryRun
+from kschedx.output.reports.victim_table import VictimTable, victim_table
 from kschedx.output.reports.victims import EvictedPod, HigherPriority
 from kschedx.replay.simulate.effect import BARE_POD
 from kschedx.replay.simulate.outcome import Evictions, Outcome
@@ -27,7 +28,6 @@ from kschedx.replay.simulate.victim import Aftermath, PreemptedPod
 from kschedx.rows.evictions import eviction_rows, rows_beside_victims, victim_rows
 from kschedx.rows.outcomes import what_stops_the_rest, why_uncertain
 from kschedx.rows.row import Label, Row
-from kschedx.rows.victim_table import VictimTable, victim_table
 
 
 class Victims(Record):

@@ -16,7 +16,7 @@ from kschedx.diagnosis.autoscaling.refusal import is_outside_node_pools, maximum
 from kschedx.diagnosis.autoscaling.report import ScaleUpEvent, ScaleUpReport
 from kschedx.diagnosis.evidence import Evidence
 from kschedx.diagnosis.rejections.funnel import FunnelStage
-from kschedx.diagnosis.rejections.funnel_rows import describe_requirement
+from kschedx.diagnosis.rejections.predicates import describe_requirement
 from kschedx.model.api.node import Taint
 from kschedx.model.cluster.clock import format_age
 from kschedx.model.cluster.wording.names import topology_word

@@ -16,8 +16,8 @@ from kschedx.diagnosis.diagnoses.nodes.state import describe_node_problem
 from kschedx.diagnosis.diagnoses.scheduler.decision import early_causes
 from kschedx.diagnosis.evidence import Evidence
 from kschedx.diagnosis.rejections.funnel import RejectionGroup
-from kschedx.diagnosis.rejections.funnel_rows import describe_rejection
 from kschedx.diagnosis.rejections.node_rows import excluded_rows, node_rows, rejection_rows
+from kschedx.diagnosis.rejections.predicates import describe_rejection
 from kschedx.diagnosis.remark import Remark, make_remark
 from kschedx.model.cluster.status.events import events_of
 from kschedx.model.snapshot.events import event_subjects

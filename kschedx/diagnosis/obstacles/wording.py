@@ -7,13 +7,9 @@ from typing import Final
 from kschedx.base.words import inflect
 from kschedx.diagnosis.evidence import Evidence
 from kschedx.diagnosis.obstacles.hindrance import FoundObstacle, Hindrance
-from kschedx.diagnosis.obstacles.obstacle import (
-    PREEMPTS,
-    PodObstacle,
-    PodStage,
-)
+from kschedx.diagnosis.obstacles.obstacle import PREEMPTS, PodObstacle, PodStage
 from kschedx.diagnosis.rejections.funnel import is_sole_obstacle
-from kschedx.diagnosis.rejections.funnel_rows import describe_obstacle
+from kschedx.diagnosis.rejections.predicates import describe_obstacle
 from kschedx.model.api.quantity import PODS
 from kschedx.model.cluster.admission.pod_creation import ResourceRefusal, SecurityRefusal
 from kschedx.model.cluster.wording.statements import Statement

@@ -14,11 +14,8 @@ from typing import Any, Final, NamedTuple
 
 from kschedx.base.record import Record, field, replace
 from kschedx.base.words import format_count, join_names
-from kschedx.diagnosis.resources.room import NodeRoom, node_usage
 from kschedx.model.api.node import UNSCHEDULABLE
-from kschedx.model.cluster.views.cluster_view import ClusterView
-from kschedx.model.cluster.views.pod_view import PodView
-from kschedx.replay.engine.attempt import Attempt, NodeScore
+from kschedx.replay.engine.attempt import Attempt
 from kschedx.replay.engine.causes.cause import NOT_CHECKED, Cause, FilterResult
 from kschedx.replay.engine.causes.optional import TOO_FEW_DEVICES
 from kschedx.replay.engine.causes.placement import (
@@ -121,17 +118,6 @@ class Combination(Record):
     subjects: tuple[str, ...]
     """The short labels of the causes, in plugin order."""
     nodes: tuple[str, ...]
-
-
-class NodeResult(Record):
-    """The scheduling result for one node, with all causes that keep the pod off it."""
-
-    node: str
-    fits: bool
-    causes: tuple[ReportedCause, ...] = ()
-    score: int | None = None
-    """The node's total weighted score; None if the scheduler does not score the node."""
-    room: tuple[NodeRoom, ...] = ()
 
 
 def is_cordon_taint(cause: Cause) -> bool:
@@ -366,21 +352,6 @@ def _importance(blocker: Blocker, node_count: int) -> tuple[bool, bool, bool, in
         blocker.cause.code,
         blocker.subject,
     )
-
-
-def node_results(
-    traces: Iterable[NodeTrace], scores: Mapping[str, NodeScore], pod: PodView, cluster: ClusterView
-) -> tuple[NodeResult, ...]:
-    """Return the result for each node: those with the fewest causes first, then by score."""
-    results = []
-    for trace in traces:
-        causes = causes_of(trace.verdicts)
-        score = scores.get(trace.node)
-        total_score = score.total if score else None
-        usage = node_usage(pod, cluster.nodes[trace.node], cluster)
-        results.append(NodeResult(trace.node, not causes, causes, total_score, usage))
-    results.sort(key=lambda result: (len(result.causes), -(result.score or 0)))
-    return tuple(results)
 
 
 def unchecked_nodes(attempt: Attempt) -> tuple[str, ...]:

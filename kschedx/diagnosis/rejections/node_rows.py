@@ -22,7 +22,7 @@ from kschedx.diagnosis.rejections.funnel import (
     stage_of,
     without_nodes,
 )
-from kschedx.diagnosis.rejections.funnel_rows import (
+from kschedx.diagnosis.rejections.predicates import (
     describe_free_and_needed,
     describe_rejection,
     phrased_groups,

@@ -2,8 +2,7 @@
 
 A user who wrote 500m cpu wants to know why the scheduler counts 2 cpu. `resource_request` splits
 the total into containers, sidecars and overhead. `request_origins` finds what has added to the
-template, such as a LimitRange or an injected container. `fragmentations` finds the resources of
-which the nodes have enough in total, but no single node does.
+template, such as a LimitRange or an injected container.
 """
 
 import enum
@@ -14,7 +13,7 @@ from typing import Final
 from kschedx.base.record import Record, replace
 from kschedx.model.api.pod import Container, Pod, PodSpec, ResourceRequirements
 from kschedx.model.api.policy import LimitRange
-from kschedx.model.api.quantity import CPU, format_exact, scheduler_amount, show_amount
+from kschedx.model.api.quantity import format_exact, scheduler_amount, show_amount
 from kschedx.model.api.vertical_autoscaler import VpaUpdates
 from kschedx.model.cluster.mutations.addition import additions_of, without_additions
 from kschedx.model.cluster.mutations.mutation import containers_of
@@ -26,12 +25,8 @@ from kschedx.model.cluster.workloads.revisions import previous_revision, revisio
 from kschedx.model.ecosystem.injectors import AUTOPILOT_ADJUSTMENT, INJECTOR_OF
 from kschedx.model.snapshot.admission.admit import has_limit_range_default
 from kschedx.model.snapshot.snapshot import Snapshot
-from kschedx.replay.engine.attempt import Attempt
-from kschedx.replay.engine.causes.room import InsufficientResource, TooManyPods
 
 _MAX_PARTS_SHOWN: Final = 6
-_ROUND_TO_CORES_FROM_MILLI: Final = 100_000
-"""From this many millicores, a total is rounded down to whole cores."""
 
 
 class PartKind(enum.StrEnum):
@@ -162,55 +157,6 @@ def _parts_during_init(
 
 def _part(kind: PartKind, container: Container, resource: str) -> RequestPart:
     return RequestPart(kind, container.name, _request(container, resource))
-
-
-class Fragmentation(Record):
-    """A case where the nodes together have enough of a resource free, but no single node has.
-
-    A node is counted only if lack of capacity is its only reason to reject the pod. Amounts of cpu
-    are in millicores, all others in whole units.
-    """
-
-    resource: str
-    need: int
-    free_in_total: int
-    most_on_one_node: int
-    node: str
-    """The node with the largest free amount of the resource."""
-    node_count: int
-
-    @property
-    def message(self) -> str:
-        """The needed and the free amounts of the resource, in one sentence."""
-        total = self.free_in_total
-        if self.resource == CPU and total >= _ROUND_TO_CORES_FROM_MILLI:
-            total -= total % 1000
-        need = show_amount(self.resource, self.need)
-        largest = show_amount(self.resource, self.most_on_one_node)
-        return (
-            f"needs {need} {self.resource}; the {self.node_count} nodes that only lack room have "
-            f"{show_amount(self.resource, total)} free in total, but at most {largest} on one node "
-            f"({self.node})"
-        )
-
-
-def fragmentations(attempt: Attempt, cluster: ClusterView) -> tuple[Fragmentation, ...]:
-    """Return the pod's resources of which the nodes have enough free together, but none alone."""
-    lack_of_room = (InsufficientResource, TooManyPods)
-    groups = []
-    for group in attempt.grouped_traces.alike:
-        if all(isinstance(cause, lack_of_room) for cause in group.first_trace.causes):
-            groups.append(group)
-    full_nodes = attempt.grouped_traces.nodes_in(groups)
-    fragmented = []
-    for resource, need in sorted(attempt.pod.spec_requests.items()):
-        free_by_node = cluster.node_index.free(resource)
-        free = [free_by_node[node] for node in full_nodes]
-        largest = max(free, default=0)
-        if largest < need <= sum(free):
-            name = full_nodes[free.index(largest)]
-            fragmented.append(Fragmentation(resource, need, sum(free), largest, name, len(free)))
-    return tuple(fragmented)
 
 
 class Source(enum.StrEnum):

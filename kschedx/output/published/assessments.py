@@ -6,7 +6,6 @@ from kschedx.base.record import Record
 from kschedx.changes.verdicts.assessment import Assessment
 from kschedx.changes.verdicts.assumption import Assumption
 from kschedx.changes.verdicts.blamed_part import BlamedPart
-from kschedx.changes.verdicts.broken_workload import BrokenWorkload
 from kschedx.changes.verdicts.risk import Doubt, DoubtCode, Risk, RiskCode, Verdict
 from kschedx.diagnosis.obstacles.obstacle import PodObstacle
 from kschedx.model.cluster.wording.references import ObjectName
@@ -76,31 +75,6 @@ class BlamedPartJson(Record):
     @classmethod
     def convert(cls, part: BlamedPart) -> Self:
         return cls(line=part.line, object=part.object, field=part.field, message=part.message)
-
-
-@published_form_of(BrokenWorkload)
-class BrokenWorkloadJson(Record):
-    """A workload that is stuck or lacks pods before the commands, and its state after them."""
-
-    workload: ObjectName
-    recovers: bool
-    """Whether it gets all its pods in every simulated order of events."""
-    reason: str
-    """How the workload recovers, or why it stays stuck."""
-    depends_on_timing: bool
-    """Whether it recovers in some orders of events, and stays stuck in others."""
-    message: str
-    """The workload's state after the commands, in one or two sentences."""
-
-    @classmethod
-    def convert(cls, workload: BrokenWorkload) -> Self:
-        return cls(
-            workload=workload.workload,
-            recovers=workload.recovers,
-            reason=workload.reason,
-            depends_on_timing=workload.depends_on_timing,
-            message=workload.message,
-        )
 
 
 @published_form_of(Risk)

@@ -8,7 +8,6 @@ from kschedx.model.cluster.nodes.dead_nodes import DeadNodes
 from kschedx.model.cluster.nodes.held_nodes import HeldNode
 from kschedx.model.cluster.nodes.pools import Pool
 from kschedx.model.cluster.status.readiness import WorkloadReadiness
-from kschedx.model.cluster.status.surroundings import AlsoReported
 from kschedx.model.cluster.storage.attachments import AttachedElsewhere
 from kschedx.model.cluster.wording.references import (
     ObjectIdentity,
@@ -146,20 +145,6 @@ class WorkloadReadinessJson(Record):
             reason=readiness.reason,
             recreated=readiness.recreated,
         )
-
-
-@published_form_of(AlsoReported)
-class AlsoReportedJson(Record):
-    """What the cluster reports beside the rows of an answer."""
-
-    items: tuple[Statement, ...]
-    """What is wrong or unusual, the nearest first."""
-    earlier: tuple[Statement, ...]
-    """The Warnings that are older than the present state, or only repeat it."""
-
-    @classmethod
-    def convert(cls, reported: AlsoReported) -> Self:
-        return cls(items=reported.items, earlier=reported.earlier)
 
 
 @published_form_of(AttachedElsewhere)

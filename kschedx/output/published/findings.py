@@ -5,8 +5,7 @@ from typing import Self
 from kschedx.advice.fix import Fix
 from kschedx.advice.fixes import RejectedFix
 from kschedx.base.record import Record
-from kschedx.changes.deploy.target import WorkloadDifference
-from kschedx.findings.findings import Checked, Finding, Severity
+from kschedx.findings.findings import Finding, Severity
 from kschedx.input.files.repository_parts import PartState, RepositoryPart
 from kschedx.model.cluster.wording.command_line import CommandLine
 from kschedx.model.cluster.wording.references import ObjectName
@@ -103,21 +102,6 @@ class FindingJson(Record):
             harmed=finding.harmed,
             fingerprint=finding.fingerprint,
         )
-
-
-@published_form_of(Checked)
-class CheckedJson(Record):
-    """A workload in the manifests that the check looked at."""
-
-    object: ObjectName
-    place: Source | None
-    """The position in the manifests at which the workload begins."""
-    change: WorkloadDifference
-    """The way in which the manifest differs from the workload in the cluster."""
-
-    @classmethod
-    def convert(cls, checked: Checked) -> Self:
-        return cls(object=checked.object, place=checked.place, change=checked.change)
 
 
 @published_form_of(RepositoryPart)

@@ -8,7 +8,7 @@ This is separate from the module `tones`, so that `why` need not import the repo
 
 from typing import Final
 
-from kschedx.diagnosis.rejections.node_report import RuleResult
+from kschedx.output.reports.node_results import RuleResult
 
 BY_RULE_RESULT: Final = {
     RuleResult.PASSES: "right",

@@ -15,8 +15,15 @@ from typing import Final, Self
 from kschedx.advice.fix import Fix
 from kschedx.advice.fixes import RejectedFix
 from kschedx.base.record import Record, replace
-from kschedx.base.words import capitalized, format_count, inflect, join_all, join_names
+from kschedx.base.words import (
+    capitalized,
+    format_count,
+    inflect,
+    join_all,
+    join_names,
+)
 from kschedx.changes.deploy.manifests.plan import describe_deletions
+from kschedx.changes.deploy.target import WorkloadDifference
 from kschedx.changes.detection.new_pods.additions import AssumedAddition
 from kschedx.changes.verdicts.assessment import Assessment
 from kschedx.changes.verdicts.assumption import Assumption
@@ -25,7 +32,6 @@ from kschedx.changes.verdicts.risk import Doubt, RiskCode, RiskTopic, Verdict
 from kschedx.findings.accept import without_accepted
 from kschedx.findings.fail_on import FailOn, Strictness
 from kschedx.findings.findings import (
-    Checked,
     CheckOutcome,
     Finding,
     FindingTextMixin,
@@ -202,6 +208,16 @@ class Problem(Record, FindingTextMixin):
             ),
             assessment=Assessment.combine([finding.assessment for finding in findings]),
         )
+
+
+class Checked(Record):
+    """A workload in the manifests that the check looked at."""
+
+    object: ObjectName
+    place: Source | None
+    """The position in the manifests at which the workload begins."""
+    change: WorkloadDifference
+    """The way in which the manifest differs from the workload in the cluster."""
 
 
 class Coverage(Record):

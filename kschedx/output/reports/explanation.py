@@ -20,25 +20,12 @@ from kschedx.diagnosis.forecasts.if_pods_leave import NO_WHAT_IF, PreemptionSumm
 from kschedx.diagnosis.history.change import RecentChange
 from kschedx.diagnosis.leads.lead import Lead
 from kschedx.diagnosis.obstacles.obstacle import PodObstacle
-from kschedx.diagnosis.rejections.also_blocked import AlsoBlocked
-from kschedx.diagnosis.rejections.blockers import (
-    Blocker,
-    Combination,
-    NodeResult,
-    ReportedCause,
-)
-from kschedx.diagnosis.rejections.funnel_rows import (
-    ClosestNode,
-    FunnelRow,
-)
+from kschedx.diagnosis.rejections.blockers import Blocker, Combination, ReportedCause
 from kschedx.diagnosis.remark import Remark
 from kschedx.diagnosis.reported.agreement import Agreement, AgreementStatus
 from kschedx.diagnosis.reported.placement import Nomination, Placement
 from kschedx.diagnosis.reported.recorded import RecordedMessage
-from kschedx.diagnosis.resources.requests import (
-    Fragmentation,
-    ResourceRequest,
-)
+from kschedx.diagnosis.resources.requests import ResourceRequest
 from kschedx.diagnosis.situation import Situation
 from kschedx.diagnosis.topic import Topic, TopicParagraph
 from kschedx.model.cluster.nodes.pools import Pool
@@ -46,7 +33,11 @@ from kschedx.model.cluster.wording.references import ObjectName, PodReference
 from kschedx.model.cluster.wording.statements import Statement
 from kschedx.model.cluster.workloads.pod_counts import WorkloadState
 from kschedx.output.markers import Facts, Hidden, NodeNames, published
+from kschedx.output.reports.also_blocked import AlsoBlocked
+from kschedx.output.reports.funnel import FunnelRow
+from kschedx.output.reports.node_results import NodeResult
 from kschedx.output.reports.pod_verdict import PodVerdict
+from kschedx.output.reports.scarce_room import ClosestNode, Fragmentation
 from kschedx.replay.engine.attempt import UNKNOWN_SCORING
 from kschedx.replay.simulate.outcome import Outcome
 from kschedx.rows.row import Label, Row, in_label_order

@@ -41,11 +41,11 @@ from kschedx.output.reports.rejected_nodes import (
     rejected_node_paragraphs,
 )
 from kschedx.output.reports.report import not_replayed_clause
+from kschedx.output.reports.victim_table import VictimTable
 from kschedx.output.reports.victims import HigherPriority, RecordedVictim
 from kschedx.replay.simulate.effect import Effect
 from kschedx.replay.simulate.outcome import Outcome
 from kschedx.rows.row import Label, Row, in_label_order
-from kschedx.rows.victim_table import VictimTable
 
 
 class PreemptReport(PreemptionDryRun, kw_only=True):

@@ -12,11 +12,11 @@ from typing import Final
 
 from kschedx.base.words import format_count, format_range, inflect, join_few_names
 from kschedx.model.cluster.wording.references import ObjectName
+from kschedx.output.reports.victim_table import VictimTable
 from kschedx.replay.simulate.effect import BARE_POD, Effect
 from kschedx.replay.simulate.outcome import Outcome
 from kschedx.replay.simulate.victim import Aftermath
 from kschedx.rows.outcomes import both_or_all
-from kschedx.rows.victim_table import VictimTable
 
 _STAYS_DOWN: Final = ("{then}stays down", "{then}stay down")
 _FAILS: Final = ("{then}fails", "{then}fail")

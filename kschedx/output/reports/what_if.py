@@ -14,11 +14,16 @@ from kschedx.advice.fix import Fix
 from kschedx.advice.fixes import fix_by_number
 from kschedx.base.errors import KschedxError
 from kschedx.base.record import Record
-from kschedx.base.words import Paragraph, as_sentence, inflect, join_few_names
+from kschedx.base.words import (
+    Paragraph,
+    as_sentence,
+    as_sentence_keeping_names,
+    inflect,
+    join_few_names,
+)
 from kschedx.changes.scenarios.rollout.report import Search
 from kschedx.changes.verdicts.assessment import Assessment
 from kschedx.changes.verdicts.blamed_part import BlamedPart
-from kschedx.changes.verdicts.broken_workload import BrokenWorkload
 from kschedx.changes.verdicts.fragility import Fragility
 from kschedx.changes.verdicts.risk import ChangeOutcome, Risk, Verdict
 from kschedx.model.cluster.wording.references import ObjectName
@@ -30,6 +35,30 @@ from kschedx.replay.simulate.effect import Effect, LastingLoss, lasting_losses
 
 _USUALLY_SHOWN_IN_FULL: Final = 4
 _MAX_SHOWN_IN_FULL: Final = 25
+
+
+class BrokenWorkload(Record):
+    """A workload that is stuck or lacks pods before the commands, and its state after them."""
+
+    workload: ObjectName
+    recovers: bool
+    """Whether it gets all its pods in every simulated order of events."""
+    reason: str
+    """How the workload recovers, or why it stays stuck."""
+    depends_on_timing: bool = False
+    """Whether it recovers in some orders of events, and stays stuck in others."""
+
+    @published
+    def message(self) -> str:
+        """The workload's state after the commands, in one or two sentences."""
+        return self.describe(str(self.workload))
+
+    def describe(self, subject: str) -> str:
+        """Return `message` with another subject, such as "It"."""
+        if self.recovers:
+            return f"{subject} recovers: {self.reason}."
+        state = "may stay stuck, depending on timing" if self.depends_on_timing else "stays stuck"
+        return f"{subject} {state}. {as_sentence_keeping_names(self.reason)}"
 
 
 class WhatIfReport(SimulationReport, kw_only=True):

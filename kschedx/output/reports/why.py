@@ -16,27 +16,21 @@ from typing import Final
 
 from kschedx.advice.fix import Fix
 from kschedx.advice.fixes import LONGER_SEARCH, Fixes, fix_by_number
-from kschedx.base.record import replace
-from kschedx.base.words import (
-    format_count,
-    inflect,
-    join_few_names,
-    join_names,
-    noun_and_names,
-)
-from kschedx.diagnosis.rejections.node_report import PodOnNode
+from kschedx.base.record import Record, replace
+from kschedx.base.words import format_count, inflect, join_few_names, join_names, noun_and_names
 from kschedx.diagnosis.reported.agreement import AgreementStatus
 from kschedx.diagnosis.reported.placement import RejectedPods
 from kschedx.diagnosis.situation import Situation
 from kschedx.diagnosis.topic import Topic, TopicParagraph
 from kschedx.model.cluster.nodes.dead_nodes import DeadNodes, describe_unresponsive_nodes
 from kschedx.model.cluster.nodes.held_nodes import HeldNode
-from kschedx.model.cluster.status.surroundings import AlsoReported
+from kschedx.model.cluster.wording.statements import Statement
 from kschedx.model.cluster.workloads.ownership import workload_kind
 from kschedx.model.cluster.workloads.pod_workload import BARE_POD
 from kschedx.output.markers import Hidden, published
 from kschedx.output.reports.admission import AdmissionExplanation
 from kschedx.output.reports.explanation import ExplainedWorkload, Explanation
+from kschedx.output.reports.node_results import PodOnNode
 from kschedx.output.reports.overview import Incident, OverviewRow, overview_rows
 from kschedx.output.reports.pod_verdict import PodVerdict, verdict_subject
 from kschedx.output.reports.report import Report
@@ -54,6 +48,15 @@ _AGREEMENT_WORDS: Final = {
 """The word for each result of comparing the real scheduler's message with the computed one."""
 _VERBS_BY_KIND: Final = {"PodDisruptionBudget": "covers", "PersistentVolumeClaim": "is used by"}
 """The verb that replaces "has" in "X has 3 Pending pods", for kinds that do not own their pods."""
+
+
+class AlsoReported(Record):
+    """What the cluster reports beside the rows of an answer."""
+
+    items: tuple[Statement, ...] = ()
+    """What is wrong or unusual, the nearest first."""
+    earlier: tuple[Statement, ...] = ()
+    """The Warnings that are older than the present state, or only repeat it."""
 
 
 class WhyReport(Report, kw_only=True):

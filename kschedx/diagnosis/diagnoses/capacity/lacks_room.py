@@ -15,12 +15,8 @@ from kschedx.diagnosis.diagnoses.diagnosis import Diagnosis
 from kschedx.diagnosis.diagnoses.storage.claims import VolumeLocation
 from kschedx.diagnosis.evidence import Evidence
 from kschedx.diagnosis.rejections.funnel import FunnelStage
-from kschedx.diagnosis.rejections.funnel_rows import describe_obstacle
-from kschedx.diagnosis.rejections.node_rows import (
-    name_or_count_nodes,
-    node_rows,
-    rejection_rows,
-)
+from kschedx.diagnosis.rejections.node_rows import name_or_count_nodes, node_rows, rejection_rows
+from kschedx.diagnosis.rejections.predicates import describe_obstacle
 from kschedx.diagnosis.resources.rows import room_rows
 from kschedx.diagnosis.resources.shortage import Shortage
 from kschedx.model.api.quantity import PODS

@@ -29,8 +29,8 @@ from kschedx.diagnosis.evidence import Evidence
 from kschedx.diagnosis.forecasts.outlook import STAYS, Outlook, waiting_outlook
 from kschedx.diagnosis.forecasts.preemption_rows import name_pods
 from kschedx.diagnosis.meant_values import MeantValue
-from kschedx.diagnosis.rejections.funnel_rows import describe_obstacle
 from kschedx.diagnosis.rejections.node_rows import name_or_count_nodes, rows_beside_obstacle
+from kschedx.diagnosis.rejections.predicates import describe_obstacle
 from kschedx.diagnosis.remark import Remark, make_remark
 from kschedx.model.api.pod import Pod
 from kschedx.model.cluster.nodes.node_kinds import has_addresses_for

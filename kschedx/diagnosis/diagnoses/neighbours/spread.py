@@ -34,12 +34,12 @@ from kschedx.diagnosis.evidence import Evidence
 from kschedx.diagnosis.meant_values import MeantValue
 from kschedx.diagnosis.rejections.blockers import is_cordon, is_cordon_taint
 from kschedx.diagnosis.rejections.funnel import FunnelStage, RejectionGroup
-from kschedx.diagnosis.rejections.funnel_rows import cordon_clause, describe_obstacle
 from kschedx.diagnosis.rejections.node_rows import (
     name_or_count_nodes,
     rejection_rows,
     rows_beside_obstacle,
 )
+from kschedx.diagnosis.rejections.predicates import cordon_clause, describe_obstacle
 from kschedx.diagnosis.remark import CauseIndex, Remark, make_remark
 from kschedx.model.api.node import UNSCHEDULABLE
 from kschedx.model.api.pod import Pod, TopologySpreadConstraint

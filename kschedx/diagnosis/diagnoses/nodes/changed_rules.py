@@ -29,8 +29,8 @@ from kschedx.diagnosis.diagnoses.nodes.labels import (
     unmet_everywhere,
 )
 from kschedx.diagnosis.evidence import Evidence
-from kschedx.diagnosis.rejections.funnel_rows import describe_requirement
 from kschedx.diagnosis.rejections.node_rows import rejection_rows
+from kschedx.diagnosis.rejections.predicates import describe_requirement
 from kschedx.diagnosis.situation import Situation
 from kschedx.model.api.scheduling import RuntimeClass
 from kschedx.model.api.workloads.workload import Templated

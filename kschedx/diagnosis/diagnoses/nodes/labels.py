@@ -25,11 +25,8 @@ from kschedx.diagnosis.evidence import Evidence
 from kschedx.diagnosis.forecasts.outlook import STAYS, Outlook, waiting_outlook
 from kschedx.diagnosis.meant_values import MeantLabel, MeantValue
 from kschedx.diagnosis.rejections.funnel import FunnelStage, without_nodes
-from kschedx.diagnosis.rejections.funnel_rows import (
-    describe_rejection,
-    describe_requirement,
-)
 from kschedx.diagnosis.rejections.node_rows import name_or_count_nodes
+from kschedx.diagnosis.rejections.predicates import describe_rejection, describe_requirement
 from kschedx.diagnosis.remark import Remark, make_remark
 from kschedx.diagnosis.repairs import Repair, repair_by_correction
 from kschedx.diagnosis.reported.recorded import quoted_reason

@@ -21,8 +21,8 @@ from kschedx.diagnosis.diagnoses.scheduler.other_schedulers import unsupported_b
 from kschedx.diagnosis.evidence import Evidence
 from kschedx.diagnosis.meant_values import MeantTaint, MeantValue
 from kschedx.diagnosis.rejections.funnel import FunnelStage, RejectionGroup
-from kschedx.diagnosis.rejections.funnel_rows import describe_requirement
 from kschedx.diagnosis.rejections.node_rows import excluded_rows, name_or_count_nodes
+from kschedx.diagnosis.rejections.predicates import describe_requirement
 from kschedx.diagnosis.remark import Remark, make_remark
 from kschedx.diagnosis.resources.rows import needs_row
 from kschedx.model.api.node import Taint

@@ -18,8 +18,8 @@ from kschedx.diagnosis.diagnoses.nodes.labels import unmet_labels
 from kschedx.diagnosis.evidence import Evidence
 from kschedx.diagnosis.forecasts.outlook import STAYS, Outlook
 from kschedx.diagnosis.rejections.funnel import FunnelStage, RejectionGroup, without_nodes
-from kschedx.diagnosis.rejections.funnel_rows import describe_requirement
 from kschedx.diagnosis.rejections.node_rows import rejection_rows
+from kschedx.diagnosis.rejections.predicates import describe_requirement
 from kschedx.model.api.node import Node
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.quantity import show_bytes
@@ -99,9 +99,9 @@ def unbound_claims(evidence: Evidence) -> list[PersistentVolumeClaim]:
 
 def next_obstacle_rows(evidence: Evidence) -> Iterator[Row]:
     """Yield a row if the scheduler would stop at another claim once this one is repaired."""
-    also_blocked = evidence.further_blockers
-    if also_blocked is not None and also_blocked.rejection:
-        next_cause = also_blocked.rejection[0]
+    further = evidence.further_blockers
+    if further is not None and further.rejection:
+        next_cause = further.rejection[0]
         yield Row(Label.THEN, f"it stays Pending: {next_cause.message}", is_from_simulation=True)
 
 

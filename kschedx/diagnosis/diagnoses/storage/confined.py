@@ -24,8 +24,8 @@ from kschedx.diagnosis.diagnoses.storage.limits import attachments_row
 from kschedx.diagnosis.evidence import Evidence
 from kschedx.diagnosis.rejections.blockers import is_cordon_taint
 from kschedx.diagnosis.rejections.funnel import FunnelStage, RejectionGroup, only_nodes
-from kschedx.diagnosis.rejections.funnel_rows import cordon_clause, describe_obstacle
 from kschedx.diagnosis.rejections.node_rows import name_or_count_nodes, rejection_rows
+from kschedx.diagnosis.rejections.predicates import cordon_clause, describe_obstacle
 from kschedx.diagnosis.remark import MAX_NAMED_OBJECTS, Remark, make_remark
 from kschedx.diagnosis.resources.rows import format_request, room_rows
 from kschedx.diagnosis.situation import Situation

@@ -12,7 +12,7 @@ from kschedx.base.similar import likely_intended_name
 from kschedx.base.words import join_few_names, join_names
 from kschedx.diagnosis.diagnoses.nodes.labels import find_label_correction, unmet_labels
 from kschedx.diagnosis.evidence import Evidence
-from kschedx.diagnosis.rejections.funnel_rows import describe_requirement
+from kschedx.diagnosis.rejections.predicates import describe_requirement
 from kschedx.model.api.quantity import STORAGE, format_amounts
 from kschedx.model.api.selectors import IN, parse_label_selector
 from kschedx.model.api.storage import PersistentVolume, PersistentVolumeClaim

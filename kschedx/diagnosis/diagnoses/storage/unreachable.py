@@ -25,13 +25,8 @@ from kschedx.diagnosis.diagnoses.storage.claims import (
     volume_location_row,
 )
 from kschedx.diagnosis.evidence import Evidence
-from kschedx.diagnosis.forecasts.outlook import (
-    STAYS,
-    Outlook,
-    default_outlook,
-    waiting_outlook,
-)
-from kschedx.diagnosis.rejections.funnel_rows import describe_obstacle
+from kschedx.diagnosis.forecasts.outlook import STAYS, Outlook, default_outlook, waiting_outlook
+from kschedx.diagnosis.rejections.predicates import describe_obstacle
 from kschedx.diagnosis.remark import MAX_NAMED_OBJECTS, Remark, make_remark
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.storage import (

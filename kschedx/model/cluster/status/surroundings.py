@@ -97,20 +97,11 @@ _NODE: Final = 4
 _LOOSELY_RELATED: Final = 3
 """The nearness of loosely related objects, such as an older ReplicaSet that still wants pods."""
 _MIN_SHOWN: Final = 2
-"""The lowest nearness in `AlsoReported.items`. A Warning below it goes to `earlier`."""
+"""The lowest nearness of a present report. A Warning below it counts as an earlier one."""
 _EARLIER: Final = 0
-"""The nearness of a Warning that is over or repeated, which therefore goes to `earlier`."""
+"""The nearness of a Warning that is over or repeated, which therefore counts as earlier."""
 _PER_WORD: Final = 3
 """The nearness that an object gains for a rare word that it shares with the pod."""
-
-
-class AlsoReported(Record):
-    """What the cluster reports beside the rows of an answer."""
-
-    items: tuple[Statement, ...] = ()
-    """What is wrong or unusual, the nearest first."""
-    earlier: tuple[Statement, ...] = ()
-    """The Warnings that are older than the present state, or only repeat it."""
 
 
 class _Ranked(NamedTuple):
@@ -233,8 +224,8 @@ class Surroundings(Record, dict=True):
     siblings: Sequence[Pod] = ()
     """The other Pending pods of the workload."""
 
-    def reports(self, *, only_own: bool) -> AlsoReported:
-        """Return the reports, the nearest first.
+    def reports(self, *, only_own: bool) -> tuple[tuple[Statement, ...], tuple[Statement, ...]]:
+        """Return the present reports and the earlier ones, each with the nearest first.
 
         With `only_own`, further nodes, volumes and other workloads are not searched.
         """
@@ -259,10 +250,9 @@ class Surroundings(Record, dict=True):
         unquoted = [
             report for source, report in nearest_by_source.items() if source not in self.quoted
         ]
-        return AlsoReported(
-            items=tuple(statement for nearness, statement in unquoted if nearness >= _MIN_SHOWN),
-            earlier=tuple(statement for nearness, statement in unquoted if nearness < _MIN_SHOWN),
-        )
+        present = tuple(statement for nearness, statement in unquoted if nearness >= _MIN_SHOWN)
+        earlier = tuple(statement for nearness, statement in unquoted if nearness < _MIN_SHOWN)
+        return present, earlier
 
     @property
     def _says_node_is_down(self) -> bool:

@@ -13,9 +13,9 @@ from kschedx.advice.fix import Fix
 from kschedx.advice.fixes import Fixes
 from kschedx.output.render.html.markup import Markup, concatenate, tag
 from kschedx.output.reports.cards.card import Card, CardEntry, NextQuestion, TimelineEvent, WhatToDo
+from kschedx.output.reports.victim_table import VICTIM_HEADINGS, VictimTable
 from kschedx.rows.effects import HEADINGS, EffectTable
 from kschedx.rows.row import Label, Row, Usage
-from kschedx.rows.victim_table import VICTIM_HEADINGS, VictimTable
 
 _DETAIL_CLASS: Final = "detail"
 """The CSS class of elements that are shown only if "Show details" is ticked."""

@@ -13,11 +13,12 @@ from typing import Final
 
 from kschedx.base.record import Record
 from kschedx.base.words import format_count
-from kschedx.diagnosis.rejections.also_blocked import AlsoBlocked
-from kschedx.diagnosis.rejections.blockers import Blocker, NodeResult
+from kschedx.diagnosis.rejections.blockers import Blocker
 from kschedx.output.render.html.markup import Markup, concatenate, tag
 from kschedx.output.render.html.page import name_list, render_omitted_count, scrollable
+from kschedx.output.reports.also_blocked import AlsoBlocked
 from kschedx.output.reports.explanation import Explanation
+from kschedx.output.reports.node_results import NodeResult
 
 _MAX_CAUSES: Final = 8
 """Maximum number of causes in the HTML table of nodes. The text and JSON output list more."""

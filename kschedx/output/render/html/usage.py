@@ -9,12 +9,12 @@ from collections.abc import Sequence
 from typing import Final, NamedTuple
 
 from kschedx.base.words import format_count, join_names
-from kschedx.diagnosis.rejections.also_blocked import AlsoBlocked
-from kschedx.diagnosis.resources.room import NodeRoom
 from kschedx.model.api.quantity import PODS, show_amount
 from kschedx.output.render.html.markup import Markup, concatenate, swatch, tag
 from kschedx.output.render.html.page import name_list, render_omitted_count, section
+from kschedx.output.reports.also_blocked import AlsoBlocked
 from kschedx.output.reports.explanation import Explanation
+from kschedx.output.reports.node_results import NodeRoom
 from kschedx.replay.engine.causes.room import InsufficientResource
 
 _VISIBLE_ROWS: Final = 12

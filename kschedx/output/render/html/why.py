@@ -11,7 +11,6 @@ from typing import Final
 
 from kschedx.base.words import format_count, join_few_names
 from kschedx.diagnosis.autoscaling.report import ScaleUpReport
-from kschedx.diagnosis.rejections.node_report import PodOnNode
 from kschedx.diagnosis.reported.recorded import RecordedMessage
 from kschedx.model.api.quantity import show_amount
 from kschedx.output.render import why_tones
@@ -38,6 +37,7 @@ from kschedx.output.reports.cards.why import (
     workload_fixes,
 )
 from kschedx.output.reports.explanation import ExplainedWorkload, Explanation
+from kschedx.output.reports.node_results import PodOnNode
 from kschedx.output.reports.why import WhyReport, workload_details
 
 _MAX_NODE_NAMES: Final = 6_000

@@ -14,7 +14,6 @@ from typing import Final
 
 from kschedx.base.record import replace
 from kschedx.base.words import format_count, inflect, join_few_names, join_names
-from kschedx.diagnosis.rejections.node_report import PodOnNode
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.cluster.wording.statements import StatementKind
 from kschedx.output.render.statements.pod import (
@@ -38,6 +37,7 @@ from kschedx.output.reports.cards.card import Card, WhatToDo
 from kschedx.output.reports.cards.why import why_card
 from kschedx.output.reports.cards.why_rows import other_pod_rows, workload_rows
 from kschedx.output.reports.explanation import ExplainedWorkload, Explanation
+from kschedx.output.reports.node_results import PodOnNode
 from kschedx.output.reports.overview import OverviewRow
 from kschedx.output.reports.why import WhyReport, workload_headline
 from kschedx.rows.row import Label, Row

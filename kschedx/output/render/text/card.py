@@ -23,9 +23,9 @@ from kschedx.model.cluster.wording.printed_commands import with_source_options
 from kschedx.output.render.text.page import PIPE_WIDTH, Page, Style, wrap
 from kschedx.output.reports.cards.card import Card, CardEntry, NextQuestion, TimelineEvent, WhatToDo
 from kschedx.output.reports.settled import Settled
+from kschedx.output.reports.victim_table import VICTIM_HEADINGS, VictimTable
 from kschedx.rows.effects import HEADINGS, EffectLine, EffectTable
 from kschedx.rows.row import Label, Row, Usage
-from kschedx.rows.victim_table import VICTIM_HEADINGS, VictimTable
 
 _MAX_LINES: Final = 36
 """The height that a card should not exceed. The later fixes of a taller card are shortened."""

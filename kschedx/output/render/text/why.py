@@ -14,7 +14,6 @@ from collections.abc import Sequence
 from typing import Final
 
 from kschedx.base.words import format_count, join_few_names
-from kschedx.diagnosis.rejections.funnel_rows import ClosestNode, FunnelRow
 from kschedx.output.render.text.card import render_card, write_card, write_what_to_do
 from kschedx.output.render.text.page import (
     PIPE_WIDTH,
@@ -31,6 +30,8 @@ from kschedx.output.reports.cards.why import (
     workload_fixes,
 )
 from kschedx.output.reports.explanation import ExplainedWorkload, Explanation
+from kschedx.output.reports.funnel import FunnelRow
+from kschedx.output.reports.scarce_room import ClosestNode
 from kschedx.output.reports.why import WhyReport, workload_details
 
 _MAX_FUNNEL_ROWS: Final = 5

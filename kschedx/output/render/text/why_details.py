@@ -13,14 +13,14 @@ from rich.text import Text
 
 from kschedx.base.words import Paragraph, format_count, inflect, join_names
 from kschedx.diagnosis.autoscaling.report import ScaleUpReport
-from kschedx.diagnosis.rejections.also_blocked import AlsoBlocked
 from kschedx.diagnosis.rejections.blockers import Blocker, Combination
-from kschedx.diagnosis.rejections.node_report import PodOnNode
 from kschedx.diagnosis.reported.recorded import RecordedMessage
 from kschedx.model.api.quantity import show_amount
 from kschedx.output.render import why_tones
 from kschedx.output.render.text.page import Page, new_table, write_omitted_count
+from kschedx.output.reports.also_blocked import AlsoBlocked
 from kschedx.output.reports.explanation import Explanation
+from kschedx.output.reports.node_results import PodOnNode
 
 _MAX_COMBINATIONS: Final = 5
 _MAX_CAUSES: Final = 50

@@ -12,9 +12,9 @@ from kschedx.advice.fix import Fix
 from kschedx.advice.fixes import Fixes
 from kschedx.base.record import Record, replace
 from kschedx.base.words import as_sentence, inflect, join_all
+from kschedx.output.reports.victim_table import VictimTable
 from kschedx.rows.effects import EffectTable
 from kschedx.rows.row import Row
-from kschedx.rows.victim_table import VictimTable
 
 
 class Tone(enum.StrEnum):

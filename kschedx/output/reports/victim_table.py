@@ -18,6 +18,7 @@ from kschedx.model.cluster.views.cluster_view import ClusterView
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.cluster.workloads.ownership import workload_kind
 from kschedx.model.snapshot.unknown_fields import PRIORITY
+from kschedx.output.markers import Hidden
 from kschedx.replay.simulate.chance import MAX_NODES_FOR_SAMPLING
 from kschedx.replay.simulate.outcome import Outcome
 from kschedx.replay.simulate.victim import Aftermath, PreemptedPod
@@ -51,7 +52,7 @@ class VictimLine(Record):
     """The pod, as "namespace/name"."""
     workload: ObjectName
     priority: int | None
-    """The pod's priority; None if the input does not show it."""
+    """The pod's priority; null if the input does not show it."""
     node: str
     """The node from which the pod is evicted; empty if it is Pending now."""
     aftermath: Aftermath
@@ -59,7 +60,7 @@ class VictimLine(Record):
     """The node of its replacement; empty if it gets none, or if chance decides which."""
     then: str
     """What becomes of the pod, in words."""
-    is_detail: bool = False
+    is_detail: Hidden[bool] = False
 
     @property
     def cells(self) -> tuple[str, str, str, str]:

@@ -17,13 +17,13 @@ from kschedx.changes.scenarios.rollout.change import is_under_way
 from kschedx.changes.scenarios.rollout.deadlock import DeadlockCause
 from kschedx.changes.scenarios.rollout.description import describe
 from kschedx.changes.scenarios.summary import Summary
-from kschedx.changes.verdicts.broken_workload import BrokenWorkload
 from kschedx.changes.verdicts.risk import Verdict
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.startup.start_obstacles import StartObstacle
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.cluster.workloads.ownership import Owner, is_custom_workload
+from kschedx.output.reports.what_if import BrokenWorkload
 from kschedx.replay.simulate.change import Apply, Change, Settle
 from kschedx.replay.simulate.effect_reader import active_pods_of
 from kschedx.replay.simulate.initial_state import InitialState

@@ -2,35 +2,20 @@
 
 The input is the "funnel" from `funnel.py`, which groups the nodes by their main reason to reject
 the pod. Each type of cause has a `Predicate`: words such as "are cordoned" that follow the nodes'
-names, in which "it" is the pod. `funnel_rows` makes the table of all nodes from them. The first
-part of the file lists who uses a scarce resource on the node that comes closest to fitting.
+names, in which "it" is the pod.
 """
 
-from collections import Counter
-from collections.abc import Callable, Iterable, Iterator, Sequence, Set, Sized
+from collections.abc import Callable, Iterable, Sequence, Set, Sized
 from functools import partial
-from typing import Any, Final, NamedTuple, Self
+from typing import Any, Final, NamedTuple
 
 from kschedx.base.deferred import ByClass, inherited_entry
-from kschedx.base.record import Record, replace
-from kschedx.base.words import capitalized, format_count, inflect, join_few_names
+from kschedx.base.words import inflect, join_few_names
 from kschedx.diagnosis.evidence import Evidence
-from kschedx.diagnosis.rejections.blockers import Blocker, is_cordon, is_cordon_taint
-from kschedx.diagnosis.rejections.funnel import (
-    FunnelStage,
-    RejectionGroup,
-    stage_of,
-    without_nodes,
-)
-from kschedx.diagnosis.resources.requests import resource_request
-from kschedx.diagnosis.resources.room import is_resized, reserving_pods
+from kschedx.diagnosis.rejections.blockers import is_cordon, is_cordon_taint
+from kschedx.diagnosis.rejections.funnel import FunnelStage, RejectionGroup, stage_of
 from kschedx.model.api.node import Taint
-from kschedx.model.api.quantity import show_amount, show_shortfall
-from kschedx.model.cluster.nodes.target_pools import MIN_NODES_FOR_POOLS, TargetPools
-from kschedx.model.cluster.views.pod_view import PodView
 from kschedx.model.cluster.wording.names import topology_word
-from kschedx.model.cluster.wording.units import Unit
-from kschedx.model.cluster.workloads.ownership import is_one_per_node
 from kschedx.model.ecosystem.taints import CONTROL_PLANE, LEAVING, TROUBLES, is_startup_taint
 from kschedx.replay.engine.causes import claims, legacy, neighbours, placement, room
 from kschedx.replay.engine.causes.cause import Cause, SnapshotLacks
@@ -42,187 +27,6 @@ from kschedx.replay.engine.causes.optional import (
     TOO_FEW_DEVICES,
 )
 from kschedx.replay.engine.causes.room import InsufficientResource
-
-_MAX_HOLDERS: Final = 3
-"""About how many users of a resource are listed for one node. The others are summed up."""
-
-
-class Holder(Record):
-    """The amount of a resource that one workload, or several small ones, request on a node."""
-
-    name: str
-    amount: int
-
-
-def _largest_first(holder: Holder) -> tuple[int, str]:
-    return -holder.amount, holder.name
-
-
-class ClosestNode(Record):
-    """The usage of one resource on the node that is closest to fitting. Cpu is in millicores."""
-
-    node: str
-    resource: str
-    allocatable: int
-    free: int
-    """The amount that is neither requested nor reserved for a nominated pod."""
-    holders: tuple[Holder, ...]
-    """The largest users of the resource. If there are many, the last entry sums up the rest."""
-    unit: Unit
-
-    @classmethod
-    def of(cls, node: str, resource: str, evidence: Evidence) -> Self:
-        """Add up the requests for the resource on the node, by workload."""
-        cluster = evidence.cluster
-        pod = evidence.attempt.pod
-        amounts: Counter[str] = Counter()
-        for other in cluster.nodes[node].pods:
-            state = " (terminating)" if other.terminating else ""
-            name = evidence.workload_of(other.pod)
-            amounts[f"{capitalized(name)}{state}"] += other.requests.get(resource, 0)
-        for other in reserving_pods(node, pod, cluster):
-            name = f"reserved for pod {evidence.relative_name(other.key)}"
-            amounts[name] += other.spec_requests.get(resource, 0)
-        holders = [Holder(name, amount) for name, amount in amounts.items() if amount > 0]
-        holders.sort(key=_largest_first)
-        if len(holders) > _MAX_HOLDERS:
-            rest = holders[_MAX_HOLDERS - 1 :]
-            total = sum(holder.amount for holder in rest)
-            others = Holder(format_count(len(rest), "other workload"), total)
-            holders = [*holders[: _MAX_HOLDERS - 1], others]
-        allocatable = cluster.nodes[node].allocatable.get(resource, 0)
-        free = max(0, allocatable - amounts.total())
-        return cls(
-            node, resource, allocatable, free, tuple(holders), evidence.display_unit(resource)
-        )
-
-
-def describe_shortfalls(blockers: Iterable[Blocker], evidence: Evidence) -> Iterator[str]:
-    """Yield one line for each resource that the pod lacks, such as "n1 is short of cpu by 500m"."""
-    if device_causes := evidence.causes.all(TOO_FEW_DEVICES.if_loaded):
-        yield f"the pod claims {device_causes[0].describe_requests()}"
-    for blocker in blockers:
-        if blocker.cause.code != InsufficientResource.code or not blocker.short_by:
-            continue
-        facts = blocker.cause.facts
-        node = blocker.nearest
-        resource = facts["resource"]
-        request = resource_request(evidence.attempt.pod, resource)
-        missing = show_shortfall(resource, blocker.short_by, facts["allocatable"])
-        parts = [f"{node} is short of {resource} by {missing}"]
-        if not request.is_single_container:
-            parts.append(f"the request is {request.format_as_sum()}")
-        if holders := _describe_holders(node, resource, evidence):
-            parts.append(f"in use: {holders}")
-        yield "; ".join(parts)
-
-
-def _describe_holders(node: str, resource: str, evidence: Evidence) -> str:
-    """List who uses a resource on the node, such as "2500m DaemonSet log-agent + 500m web-7"."""
-    cluster = evidence.cluster
-    pod = evidence.attempt.pod
-    workloads: dict[str, list[PodView]] = {}
-    for other in cluster.nodes[node].pods:
-        if other.requests.get(resource, 0):
-            workloads.setdefault(evidence.workload_of(other.pod), []).append(other)
-    holders = []
-    for workload, pods in workloads.items():
-        amount = sum(other.requests[resource] for other in pods)
-        holders.append(Holder(_name_pods_on_node(workload, pods, evidence), amount))
-    for nominated in reserving_pods(node, pod, cluster):
-        if amount := nominated.spec_requests.get(resource, 0):
-            holders.append(Holder(f"reserved for {evidence.relative_name(nominated.key)}", amount))
-    holders.sort(key=_largest_first)
-    if len(holders) > _MAX_HOLDERS + 1:  # a single further holder is named, and not summed up
-        rest = holders[_MAX_HOLDERS:]
-        others = Holder(f"in {len(rest)} more", sum(holder.amount for holder in rest))
-        holders = [*holders[:_MAX_HOLDERS], others]
-    return " + ".join(f"{show_amount(resource, holder.amount)} {holder.name}" for holder in holders)
-
-
-def _name_pods_on_node(workload: str, pods: list[PodView], evidence: Evidence) -> str:
-    """Return a name for a workload's pods on one node, such as "web-7 (terminating)".
-
-    A single pod goes by its own name, unless it is of the one-per-node kind, as in a DaemonSet.
-    Otherwise the workload's name is used. A note marks terminating pods and pending resizes.
-    """
-    uses_pod_name = len(pods) == 1 and not is_one_per_node(pods[0].pod)
-    name = evidence.relative_name(pods[0].key) if uses_pod_name else workload
-    states = []
-    if any(pod.terminating for pod in pods):
-        states.append("terminating")
-    if any(is_resized(pod.pod) for pod in pods):
-        states.append("resized, not yet applied")
-    return f"{name} ({', '.join(states)})" if states else name
-
-
-class FunnelRow(Record):
-    """Nodes that reject the pod for one reason. Each node is in one row only."""
-
-    code: str
-    """The machine-readable code of the reason why these nodes reject the pod."""
-    message: str
-    """What is wrong with the nodes, such as "are cordoned" in "3 nodes are cordoned"."""
-    permanent: bool
-    """Whether the pod can never use these nodes, whatever their state and their other pods."""
-    nodes: tuple[str, ...]
-    pools: tuple[str, ...] = ()
-    """The pools of these nodes, the one with the most of them first."""
-    is_foreign: bool = False
-    """Whether the row sums up the pools that the pod is not meant for."""
-    nodes_text: str = ""
-    """The nodes in the terms of a large cluster, such as "pool general"; empty in a small one."""
-
-
-def funnel_rows(evidence: Evidence) -> tuple[FunnelRow, ...]:
-    """Return one table row for each group of nodes. Groups that would read the same share a row.
-
-    All pools that the pod is not meant for share the last row.
-    """
-    funnel = evidence.funnel
-    foreign = (
-        funnel.other_pool_nodes.difference(funnel.remaining_nodes) if funnel.groups else frozenset()
-    )
-    rows = [
-        FunnelRow(group.cause.code, message, group.stage.is_permanent, group.nodes)
-        for group, message in phrased_groups(without_nodes(funnel.groups, foreign), evidence)
-    ]
-    if foreign:
-        rows.append(_foreign_row(foreign, evidence))
-    return tuple(_with_pools(row, evidence.target_pools) for row in rows)
-
-
-def _foreign_row(foreign: Set[str], evidence: Evidence) -> FunnelRow:
-    """Return the one row for all nodes of the pools that the pod is not meant for."""
-    access = evidence.target_pools.node_access
-    nodes = tuple(name for name in evidence.cluster.nodes if name in foreign)
-    code = placement.NodeAffinityMismatch.code
-    problem = _have("labels or taints that rule it out")
-    if foreign.isdisjoint(access.selected):
-        problem = _LACK_LABELS
-    elif foreign.isdisjoint(access.tolerated):
-        code = placement.UntoleratedTaint.code
-        problem = _have("taints that it does not tolerate")
-    return FunnelRow(code, problem.text_for(nodes), permanent=True, nodes=nodes, is_foreign=True)
-
-
-def _with_pools(row: FunnelRow, target_pools: TargetPools) -> FunnelRow:
-    """Return the row with its pools. In a large cluster, also set its `nodes_text`."""
-    pools = target_pools.all_pools.containing(row.nodes)
-    row = replace(row, pools=tuple(pool.name for pool in pools))
-    if len(target_pools.cluster.nodes) < MIN_NODES_FOR_POOLS:
-        return row
-    # If each node is a pool of its own, naming the pools says no more than naming the nodes.
-    pools_group_nodes = len(pools) < len(row.nodes)
-    if row.is_foreign and len(pools) > 1:
-        where = f"{len(pools)} other pools" if pools_group_nodes else "other nodes"
-    elif pools_group_nodes and (target_pools.prefers_pool_names or row.is_foreign):
-        fallback = f"pool {pools[0].name}" if len(pools) == 1 else f"{len(pools)} pools"
-        where = target_pools.describe_nodes(row.nodes) or fallback
-    else:
-        where = join_few_names(row.nodes)
-    return replace(row, nodes_text=where)
-
 
 _SINGULAR: Final = {"are": "is", "have": "has", "do": "does", "lack": "lacks"}
 """The singular of each verb that begins a phrase such as "are cordoned", if it differs."""
@@ -264,6 +68,16 @@ def predicate_for(group: RejectionGroup, evidence: Evidence) -> Predicate:
         return _are("in the control plane and cordoned")
     describe = inherited_entry(type(group.cause), _PHRASES)
     return describe(group.cause, group, evidence)
+
+
+def predicate_for_other_pools(nodes: Set[str], evidence: Evidence) -> tuple[str, Predicate]:
+    """Return the code and the words for nodes of the pools that the pod is not meant for."""
+    access = evidence.target_pools.node_access
+    if nodes.isdisjoint(access.selected):
+        return placement.NodeAffinityMismatch.code, _LACK_LABELS
+    if nodes.isdisjoint(access.tolerated):
+        return placement.UntoleratedTaint.code, _have("taints that it does not tolerate")
+    return placement.NodeAffinityMismatch.code, _have("labels or taints that rule it out")
 
 
 def phrased_groups(

@@ -5,91 +5,46 @@ whether preemption would help there. Unlike the real scheduler, it does not stop
 that rejects the pod.
 """
 
-import enum
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable
 from typing import Final
 
-from kschedx.base.record import Record, replace
-from kschedx.base.words import join_names
+from kschedx.base.record import replace
 from kschedx.diagnosis.forecasts.if_pods_leave import Victim, victims_of
-from kschedx.diagnosis.rejections.also_blocked import describe_as_fixed
-from kschedx.diagnosis.rejections.blockers import ReportedCause, causes_of
-from kschedx.diagnosis.resources.room import NodeRoom, node_usage
-from kschedx.diagnosis.topic import Topic, TopicParagraph
+from kschedx.diagnosis.rejections.blockers import causes_of
+from kschedx.diagnosis.replay import as_new_pod, as_schedulable
+from kschedx.model.api.pod import Pod
 from kschedx.model.cluster.views.cluster_view import ClusterView
 from kschedx.model.cluster.views.node_view import NodeView
 from kschedx.model.cluster.views.pod_view import PodView
+from kschedx.output.reports.also_blocked import describe_as_fixed
+from kschedx.output.reports.node_results import NodeRule, PodOnNode, RuleResult, node_usage
 from kschedx.replay.engine.attempt import Preemption
 from kschedx.replay.engine.causes.cause import Cause, FilterResult
 from kschedx.replay.engine.plugin import CycleError
 from kschedx.replay.engine.rules import HypotheticalRules
+from kschedx.replay.engine.scheduler import Ability, Scheduler
 from kschedx.replay.engine.traces import PluginResult
 
 
-class RuleResult(enum.StrEnum):
-    """The result of one filter rule for the pod on the node."""
-
-    PASSES = "passes"
-    REJECTS = "rejects"
-    NOT_CHECKED = "not-checked"
-    NOT_NEEDED = "not-needed"
-    """The rule does not affect this pod."""
-
-
-class NodeRule(Record):
-    """The result of one filter plugin for the pod on the node, with its causes."""
-
-    plugin: str
-    result: RuleResult
-    causes: tuple[ReportedCause, ...] = ()
-
-
-class PodOnNode(Record):
-    """The scheduler's result for the pod on one node, rule by rule."""
-
-    node: str
-    fits: bool
-    room: tuple[NodeRoom, ...]
-    rules: tuple[NodeRule, ...]
-    """The result of each filter plugin, in the scheduler's order."""
-    left_out: bool = False
-    """Whether the scheduler skips this node because a rule restricts the pod to other nodes."""
-    fits_without_nominated: bool = False
-    """Whether the pod would fit if no capacity were reserved for nominated pods."""
-    eviction: str = ""
-    """A sentence on whether evicting pods helps on this node; empty if that was not tried."""
-    victims: tuple[Victim, ...] = ()
-    supposes: tuple[str, ...] = ()
-    """Assumptions made so that the rules can be checked, such as "claim default/data is bound"."""
-    error: str = ""
-    """The scheduler's error message if it fails, in which case no rule is checked."""
-
-    @property
-    def message(self) -> str:
-        """One sentence that says whether the pod fits the node."""
-        if self.error:
-            return f"{self.node}: undecided: the scheduler fails with an internal error"
-        if self.fits:
-            return f"{self.node}: the pod {'would fit' if self.supposes else 'fits'}"
-        return f"{self.node}: the pod does not fit"
-
-    def paragraphs(self) -> Iterator[TopicParagraph]:
-        """Yield paragraphs on errors, assumptions and preemption, shown beside the rules."""
-        if self.error:
-            yield Topic.ERROR, self.error
-        if self.supposes:
-            yield Topic.ASSUMED, join_names(self.supposes)
-        if self.left_out:
-            yield Topic.SKIPPED, "the scheduler does not check this node: the pod is tied to others"
-        if self.fits_without_nominated:
-            yield Topic.RESERVED, "the pod would fit if no room were reserved for nominated pods"
-        if self.eviction:
-            yield Topic.PREEMPTION, self.eviction
-        for victim in self.victims:
-            yield Topic.VICTIM, victim.text
+def replay_on_node(
+    pod: Pod, node: NodeView, cluster: ClusterView, scheduler: Scheduler
+) -> PodOnNode:
+    """Evaluate each scheduling rule for one pod on one node, as if it were not scheduled yet."""
+    scheduler.require(Ability.FILTER_NODE)
+    view, cluster_without_pod = as_new_pod(as_schedulable(pod, scheduler), cluster)
+    rules = scheduler.hypothetical_rules(view, cluster_without_pod)
+    report = _check_rules(view, cluster_without_pod.nodes[node.name], cluster_without_pod, rules)
+    if scheduler.pre_enqueue_rejection(cluster.view(pod), cluster) is not None:
+        report = replace(report, supposes=("the scheduler tries the pod", *report.supposes))
+    if report.error:
+        return report
+    eviction, victims = _evictions_on(
+        node.name, scheduler.attempt(view, cluster_without_pod).preemption
+    )
+    return replace(report, eviction=eviction, victims=victims)
 
 
-def node_report(
+def _check_rules(
     pod: PodView, node: NodeView, cluster: ClusterView, hypothetical: HypotheticalRules
 ) -> PodOnNode:
     """Check the pod against every filter rule on one node, and return the report.
@@ -154,7 +109,7 @@ _RESULTS: Final = {
 """The `RuleResult` for each filter result that is no rejection."""
 
 
-def evictions_on(node: str, preemption: Preemption | None) -> tuple[str, tuple[Victim, ...]]:
+def _evictions_on(node: str, preemption: Preemption | None) -> tuple[str, tuple[Victim, ...]]:
     """Return a sentence on whether preemption helps on this node, and the pods to evict.
 
     Both are empty if the scheduler did not consider preemption for the pod on this node.

@@ -1,42 +1,30 @@
-"""Finds the causes that would still block a pod after the reported problem is fixed.
+"""Says what would still block a pod after the reported problem is fixed.
 
-Some problems, such as an unbound claim, stop the scheduler before it evaluates any node, so its
-message mentions nothing else. kschedx assumes that the problem is fixed, and checks the nodes
-anyway. The result reads like "once the claim is bound, all 3 nodes would still reject the pod:
-insufficient cpu".
+The result reads like "once the claim is bound, all 3 nodes would still reject the pod:
+insufficient cpu". The nodes are checked in `diagnosis/rejections/further_blockers.py`.
 """
 
 from collections.abc import Iterator
 from typing import Final
 
 from kschedx.base.deferred import ByClass, entry_for_class
-from kschedx.base.record import Record, replace
+from kschedx.base.record import Record
 from kschedx.base.words import format_all_nodes, format_count, inflect, join_names
-from kschedx.diagnosis.rejections.blockers import (
-    Blocker,
-    Combination,
-    NodeResult,
-    ReportedCause,
-    blockers,
-    causes_of,
-    node_results,
-    traces_of_all_nodes,
-)
+from kschedx.diagnosis.evidence import Evidence
+from kschedx.diagnosis.rejections.blockers import Blocker, Combination, ReportedCause
 from kschedx.diagnosis.topic import Topic, TopicParagraph
-from kschedx.model.cluster.views.cluster_view import ClusterView
-from kschedx.model.cluster.views.pod_view import PodView
+from kschedx.output.markers import NodeNames, published
+from kschedx.output.reports.node_results import NodeResult, node_results
 from kschedx.replay.engine.causes import claims
 from kschedx.replay.engine.causes.cause import FilterResult
 from kschedx.replay.engine.causes.optional import (
     DEVICE_CLAIM_BEING_DELETED,
-    DEVICE_CLAIM_CAUSE,
     DEVICE_CLAIM_NOT_FOUND,
     DEVICE_CLAIM_OF_ANOTHER_POD,
     DEVICE_CLASS_NOT_FOUND,
     REQUEST_NOT_SUPPORTED,
 )
-from kschedx.replay.engine.plugin import CycleError
-from kschedx.replay.engine.rules import HypotheticalRules, IgnoredRejection
+from kschedx.replay.engine.rules import IgnoredRejection
 
 _STATE_ONCE_FIXED: Final[ByClass[str]] = {
     claims.ClaimNotFound: "exists and is bound",
@@ -80,7 +68,7 @@ class AlsoBlocked(Record):
     problems are fixed too.
     """
     node_count: int
-    feasible: tuple[str, ...] = ()
+    feasible: NodeNames = ()
     """Names of the nodes that the pod would fit."""
     refusing_count: int = 0
     """The number of nodes that would still reject the pod, not counting unchecked nodes."""
@@ -92,7 +80,7 @@ class AlsoBlocked(Record):
     nodes: tuple[NodeResult, ...] = ()
     """The result for each node if --nodes is given; otherwise empty."""
 
-    @property
+    @published
     def message(self) -> str:
         """The result in one sentence, such as "once the claim is bound, n1 would fit"."""
         return f"{self.condition}, {'; '.join(self._outcome_clauses())}"
@@ -143,51 +131,37 @@ class AlsoBlocked(Record):
         return ", ".join(causes)
 
 
-def also_blocked(
-    hypothetical: HypotheticalRules, pod: PodView, cluster: ClusterView, *, with_nodes: bool = False
-) -> AlsoBlocked:
-    """Find what else would block the pod once a problem such as an unbound claim is fixed.
+def also_blocked(evidence: Evidence, *, with_nodes: bool) -> AlsoBlocked | None:
+    """Put the pod's further blockers into words; None unless it is rejected before any node.
 
-    `hypothetical` holds the filter rules that would then apply. They are run on every node. If
-    `with_nodes` is set, the result for each node is included.
+    `with_nodes` adds the result for each node.
     """
-    rules = hypothetical.rules
-    resolved = hypothetical.ignored_rejections
-    state_by_name = dict(state for ignored in resolved for state in _assumed_states(ignored))
-    is_device_claim = {
-        claim: _is_about_device_claim(ignored) for ignored in resolved for claim in ignored.claims
-    }
+    further = evidence.further_blockers
+    if further is None:
+        return None
+    shown_traces = further.traces if with_nodes else ()
+    state_by_name = dict(state for fixed in further.resolved for state in _assumed_states(fixed))
     supposes = tuple(f"{name} {state}" for name, state in state_by_name.items())
     condition = join_names(supposes)
-    if len(supposes) == len(is_device_claim) == 1:  # a single claim needs no name
+    claim_count = len({*further.unknown_claims, *further.device_claims})
+    if len(supposes) == claim_count == 1:  # a single claim needs no name
         [state] = state_by_name.values()
         condition = f"the claim {state}"
-    result = AlsoBlocked(
+    return AlsoBlocked(
         condition=f"once {condition}",
         supposes=supposes,
-        unknown_claims=tuple(claim for claim in is_device_claim if not is_device_claim[claim]),
-        device_claims=tuple(claim for claim in is_device_claim if is_device_claim[claim]),
-        # The first rejection is the problem that the scheduler reports.
-        rejection=causes_of(ignored.rejection for ignored in resolved[1:]),
-        node_count=len(cluster.nodes),
-        error=hypothetical.error,
-    )
-    if rules is None:  # the scheduler would end in an error, so no node can be checked
-        return result
-    try:
-        by_node = rules.traces(cluster, every=True)
-    except CycleError as error:
-        return replace(result, error=str(error))
-    traces = list(traces_of_all_nodes(by_node, rules.narrowing_plugins, cluster.nodes))
-    node_blockers, combinations = blockers({trace.node: trace for trace in traces})
-    return replace(
-        result,
-        feasible=tuple(trace.node for trace in traces if trace.outcome is FilterResult.FITS),
-        # The outcomes above NOT_CHECKED are definite rejections.
-        refusing_count=sum(trace.outcome > FilterResult.NOT_CHECKED for trace in traces),
-        blockers=node_blockers,
-        combinations=combinations,
-        nodes=node_results(traces, {}, pod, cluster) if with_nodes else (),
+        unknown_claims=further.unknown_claims,
+        device_claims=further.device_claims,
+        rejection=further.rejection,
+        node_count=further.node_count,
+        feasible=tuple(
+            trace.node for trace in further.traces if trace.outcome is FilterResult.FITS
+        ),
+        refusing_count=further.refusing_count,
+        blockers=further.blockers,
+        combinations=further.combinations,
+        error=further.error,
+        nodes=node_results(shown_traces, {}, evidence.attempt.pod, evidence.cluster),
     )
 
 
@@ -195,12 +169,6 @@ def describe_as_fixed(resolved: IgnoredRejection) -> Iterator[str]:
     """Yield phrases that describe a pod's problem as fixed."""
     for name, state in _assumed_states(resolved):
         yield f"{name} {state}"
-
-
-def _is_about_device_claim(resolved: IgnoredRejection) -> bool:
-    return any(
-        isinstance(cause, DEVICE_CLAIM_CAUSE.if_loaded) for cause in resolved.rejection.causes
-    )
 
 
 def _assumed_states(resolved: IgnoredRejection) -> Iterator[tuple[str, str]]:
