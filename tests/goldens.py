@@ -28,7 +28,7 @@ PROSE = "..."
 """What a golden file has in place of a text for people."""
 MAX_WORDS_OF_NAME = 2
 """A name such as "StatefulSet prod/db", or an amount such as "3 cpu", is not prose."""
-_WORDED = {"message", "action", "result", "ask", "detail", "outlook", "story", "sentences", "text"}
+_WORDED = {"message", "action", "result", "ask", "detail", "outlook", "text"}
 """The fields that are prose however short they are."""
 _VERBATIM = {"command", "decidedBy", "error", "lines", "recorded", "schedulerMessage", "selector"}
 """The fields whose words are a command, a fixed value, or a quote from Kubernetes or the input."""

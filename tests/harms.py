@@ -209,8 +209,10 @@ def _key(reference: Json) -> str:
 
 
 def _harm_of_fix(fix: Json) -> Iterator[Harm]:
-    for dip in fix["dips"]:
-        yield Harm("dip", _name(dip["workload"]), (dip["lowest"],))
+    for effect in fix["effects"]:  # the drops in the rollouts that the fix starts
+        lowest, expected = effect["lowest"]["min"], min(effect["before"], effect["wanted"])
+        if not effect["disruptions"] and lowest < expected <= effect["after"]["min"]:
+            yield Harm("dip", effect["workload"]["name"], (lowest,))
     if (outcome := fix["outcome"]) is None:
         yield from (Harm("eviction", key) for key in fix["evicts"])
     elif queue := outcome["queue"]:

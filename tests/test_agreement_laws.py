@@ -36,6 +36,7 @@ from kschedx.model.snapshot.kinds import BY_TYPE
 from kschedx.model.snapshot.snapshot import Snapshot
 from tests.changes.detection.recordings import report_of, tried
 from tests.findings.sets import document, manifests
+from tests.lines import warning_lines
 from tests.questions import QUESTIONS, read_once
 
 _HAS_WORKLOAD = re.compile(r"""kind"?: "?(Deployment|StatefulSet|DaemonSet|Rollout|CloneSet)""")
@@ -103,7 +104,7 @@ def _silent_passes(item: Rollable, snapshot: Snapshot, setup: Setup, file: str) 
     rollout = simulate_upgrade(snapshot, [default_change(item, snapshot)], setup, _UPGRADE)
     doubts = (
         warning
-        for warning in rollout.warnings
+        for warning in warning_lines(rollout)
         if "not Ready now" in warning or "refused" in warning
     )
     has_no_pod = rollout.replicas == 0 and rollout.cause and rollout.cause in rollout.message
@@ -126,11 +127,11 @@ def _silent_passes(item: Rollable, snapshot: Snapshot, setup: Setup, file: str) 
             for workload in drain.worst.workloads
             if workload.after < workload.before
         )
-        told = " ".join((*lost, *drain.warnings))
+        told = " ".join((*lost, *warning_lines(drain)))
         if drain.outcome is DrainOutcome.COMPLETES and str(Owner.of(item)) not in told:
             yield "simulate-drain"
         failure = report_of("simulate-failure", node.name, *cluster)
-        if _is_ok(failure) and str(Owner.of(item)) not in " ".join(failure["warnings"]):
+        if _is_ok(failure) and str(Owner.of(item)) not in " ".join(warning_lines(failure)):
             yield "simulate-failure"
     base, restart = _manifests(item, snapshot, file)
     changes = {"check of no change": base, "check of a restart": restart}

@@ -12,10 +12,10 @@ def stuck_rollout():
 
 def test_sentences_are_left_out_but_names_and_commands_stay():
     facts = {"workload": "StatefulSet prod/db", "command": "kubectl uncordon n1", "count": 2}
-    worded = {"result": "not simulated", "reason": "no node has room", "story": ["One.", "Two."]}
+    worded = {"result": "not simulated", "reason": "no node has room", "outlook": ["One.", "Two."]}
 
     assert without_prose([facts | worded]) == [
-        facts | {"result": PROSE, "reason": PROSE, "story": [PROSE]}
+        facts | {"result": PROSE, "reason": PROSE, "outlook": [PROSE]}
     ]
 
 

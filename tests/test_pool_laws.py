@@ -20,6 +20,7 @@ from kschedx.model.api.policy import ResourceQuota
 from kschedx.model.cluster.nodes.new_nodes import permanent_taints
 from kschedx.model.cluster.views.cluster_view import ClusterView
 from tests.builders import RELEASE, node, pod, replay
+from tests.lines import row_lines
 from tests.questions import QUESTIONS, answer_to, ask, read_once
 
 WHY = [name for name, question in QUESTIONS.items() if question[0] == "why"]
@@ -86,7 +87,7 @@ def test_pod_gets_further_without_the_state_of_a_node_that_is_blamed(name):
 
     after = only_pod(ask_about(name, snapshot.with_objects(repaired))[1])
 
-    told = " ".join([headline, *before["diagnosis"]["story"]])
+    told = " ".join([headline, *row_lines(before["diagnosis"])])
     assert after is None or gets_a_node(after) or SECOND_CAUSE.search(told)
 
 

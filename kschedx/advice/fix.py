@@ -348,17 +348,6 @@ class Fix(Record):
         return *in_label_order(rows), *commands
 
     @property
-    def result(self) -> str:
-        """What the fix achieves, as its Result rows say it."""
-        if results := [row.text for row in self.rows if row.label is Label.RESULT]:
-            return ", ".join(results)
-        if not self.is_simulated:
-            return "not simulated"
-        # A harmful fix is not printed with rows, so it has no Result row.
-        nodes = self.trial.best_nodes
-        return f"fits {join_names(nodes, 'or')}" if nodes else "works in a simulation"
-
-    @property
     def warning(self) -> str:
         """A warning against this fix. Only destructive fixes that users may well try have one."""
         return self.title if self.reason_to_avoid else ""

@@ -1,8 +1,7 @@
 """The kinds of fixes, such as uncordoning a node or lowering a request, from best to worst.
 
 The order of `RemedyKind` decides which of two equally good fixes is shown first. Each kind also has
-a `Side`, which says whether it changes the workload, the cluster or other pods, and an `Approach`,
-which is a coarser category for JSON reports.
+a `Side`, which says whether it changes the workload, the cluster or other pods.
 """
 
 import enum
@@ -56,13 +55,7 @@ class RemedyKind(enum.IntEnum):
 
     @property
     def side(self) -> Side:
-        side, _ = _SIDE_AND_APPROACH[self]
-        return side
-
-    @property
-    def approach(self) -> Approach:
-        _, approach = _SIDE_AND_APPROACH[self]
-        return approach
+        return _SIDE_BY_KIND[self]
 
     @property
     def is_repair(self) -> bool:
@@ -81,49 +74,31 @@ class Side(enum.Enum):
     """The other pods that compete for room, as by evicting or stopping them."""
 
 
-class Approach(enum.IntEnum):
-    """A coarser form of `remedyKind`."""
-
-    WAIT = 0
-    REPAIR = 1
-    CORRECT = 2
-    RECREATE = 3
-    JOIN = 4
-    """The fix adds what the pod lacks, such as a toleration or a claim."""
-    MOVE = 5
-    ADD_CAPACITY = 6
-    GIVE_UP = 7
-    """The fix gives up something that was written on purpose, such as a selector or replicas."""
-    DISTURB = 8
-    """Other pods are evicted or stopped, or reserved nodes are used."""
-    LOSE_DATA = 9
-
-
-_SIDE_AND_APPROACH: Final = {
-    RemedyKind.REPAIR_COMPONENT: (Side.CLUSTER, Approach.REPAIR),
-    RemedyKind.CORRECT_VALUE: (Side.WORKLOAD, Approach.CORRECT),
-    RemedyKind.WAIT: (Side.CLUSTER, Approach.WAIT),
-    RemedyKind.STRATEGY: (Side.WORKLOAD, Approach.CORRECT),
-    RemedyKind.RAISE_LIMIT: (Side.CLUSTER, Approach.ADD_CAPACITY),
-    RemedyKind.UNCORDON: (Side.CLUSTER, Approach.REPAIR),
-    RemedyKind.ADD_TOLERATION: (Side.WORKLOAD, Approach.JOIN),
-    RemedyKind.OPEN_NODE: (Side.CLUSTER, Approach.REPAIR),
-    RemedyKind.CREATE_MISSING: (Side.CLUSTER, Approach.JOIN),
-    RemedyKind.STEP_ASIDE: (Side.WORKLOAD, Approach.MOVE),
-    RemedyKind.LOOSEN_BUDGET: (Side.CLUSTER, Approach.GIVE_UP),
-    RemedyKind.REQUEST_BIT_LOWER: (Side.WORKLOAD, Approach.GIVE_UP),
-    RemedyKind.RECREATE_POD_OR_EMPTY_CLAIM: (Side.WORKLOAD, Approach.RECREATE),
-    RemedyKind.GROW_POOL: (Side.CLUSTER, Approach.ADD_CAPACITY),
-    RemedyKind.RELAX_RULE: (Side.WORKLOAD, Approach.GIVE_UP),
-    RemedyKind.PRIORITY: (Side.NEIGHBOURS, Approach.DISTURB),
-    RemedyKind.MOVE_POD: (Side.NEIGHBOURS, Approach.MOVE),
-    RemedyKind.DRAIN_FLAG: (Side.NEIGHBOURS, Approach.DISTURB),
-    RemedyKind.ROLLBACK: (Side.WORKLOAD, Approach.GIVE_UP),
-    RemedyKind.REQUEST_MUCH_LOWER: (Side.WORKLOAD, Approach.GIVE_UP),
-    RemedyKind.FEWER_REPLICAS: (Side.WORKLOAD, Approach.GIVE_UP),
-    RemedyKind.STOP_OTHER: (Side.NEIGHBOURS, Approach.DISTURB),
-    RemedyKind.ADD_MACHINES: (Side.CLUSTER, Approach.ADD_CAPACITY),
-    RemedyKind.NEW_POOL: (Side.CLUSTER, Approach.ADD_CAPACITY),
-    RemedyKind.BORROW_NODES: (Side.WORKLOAD, Approach.DISTURB),
-    RemedyKind.LOSE_DATA: (Side.WORKLOAD, Approach.LOSE_DATA),
+_SIDE_BY_KIND: Final = {
+    RemedyKind.REPAIR_COMPONENT: Side.CLUSTER,
+    RemedyKind.CORRECT_VALUE: Side.WORKLOAD,
+    RemedyKind.WAIT: Side.CLUSTER,
+    RemedyKind.STRATEGY: Side.WORKLOAD,
+    RemedyKind.RAISE_LIMIT: Side.CLUSTER,
+    RemedyKind.UNCORDON: Side.CLUSTER,
+    RemedyKind.ADD_TOLERATION: Side.WORKLOAD,
+    RemedyKind.OPEN_NODE: Side.CLUSTER,
+    RemedyKind.CREATE_MISSING: Side.CLUSTER,
+    RemedyKind.STEP_ASIDE: Side.WORKLOAD,
+    RemedyKind.LOOSEN_BUDGET: Side.CLUSTER,
+    RemedyKind.REQUEST_BIT_LOWER: Side.WORKLOAD,
+    RemedyKind.RECREATE_POD_OR_EMPTY_CLAIM: Side.WORKLOAD,
+    RemedyKind.GROW_POOL: Side.CLUSTER,
+    RemedyKind.RELAX_RULE: Side.WORKLOAD,
+    RemedyKind.PRIORITY: Side.NEIGHBOURS,
+    RemedyKind.MOVE_POD: Side.NEIGHBOURS,
+    RemedyKind.DRAIN_FLAG: Side.NEIGHBOURS,
+    RemedyKind.ROLLBACK: Side.WORKLOAD,
+    RemedyKind.REQUEST_MUCH_LOWER: Side.WORKLOAD,
+    RemedyKind.FEWER_REPLICAS: Side.WORKLOAD,
+    RemedyKind.STOP_OTHER: Side.NEIGHBOURS,
+    RemedyKind.ADD_MACHINES: Side.CLUSTER,
+    RemedyKind.NEW_POOL: Side.CLUSTER,
+    RemedyKind.BORROW_NODES: Side.WORKLOAD,
+    RemedyKind.LOSE_DATA: Side.WORKLOAD,
 }

@@ -51,10 +51,7 @@ def read(value: Any, name: str) -> list[Finding]:
     accepted = value.get("accepted")
     if not isinstance(accepted, list):
         raise _invalid_baseline(name, "it has no list of accepted findings")
-    findings = [_parse_entry(entry, name, index) for index, entry in enumerate(accepted)]
-    # Older baselines list a Service without endpoints under another rule, as about "traffic".
-    about_traffic = [finding for finding in findings if finding.about == "traffic"]
-    return findings + [replace(finding, rule="no-endpoints") for finding in about_traffic]
+    return [_parse_entry(entry, name, index) for index, entry in enumerate(accepted)]
 
 
 def with_current_names(

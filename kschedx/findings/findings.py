@@ -27,7 +27,6 @@ from kschedx.model.cluster.wording.command_line import (
 )
 from kschedx.model.snapshot.field_path import ManifestField
 from kschedx.model.snapshot.snapshot import Source
-from kschedx.replay.simulate.effect import LastingLoss, lasting_losses
 from kschedx.rows.effects import effect_sentence
 from kschedx.rows.row import Label, Row
 
@@ -55,10 +54,10 @@ class CheckOutcome(StrEnum):
     PASSES = "passes"
 
 
-class FindingTextMixin:
-    """A mixin that derives the texts of a finding, or of a group of findings.
+class FindingMixin:
+    """A mixin that derives the message and the best fix of a finding, or of a group of findings.
 
-    The class that uses it must have `headline`, `label`, `rows`, `outlook`, `effects` and `fixes`.
+    The class that uses it must have `headline`, `label` and `fixes`.
     """
 
     __slots__ = ()
@@ -67,27 +66,6 @@ class FindingTextMixin:
     def message(self: Any) -> str:
         """One line that says which objects are affected, what would happen to them, and why."""
         return ": ".join(filter(None, (self.headline, self.label)))
-
-    @property
-    def notes(self: Any) -> tuple[str, ...]:
-        """The rows as plain lines without those of --details, and then the outlook."""
-        rows = list(self.rows)
-        for effect in self.effects:
-            # The subject is the changed workload, and a bystander is any other that loses pods.
-            if effect.is_serious and (effect.is_bystander or effect.is_change_target):
-                rows.append(Row(Label.HARM, effect_sentence(effect)))
-        lines = (as_sentence_unless_ended(row.statement.text) for row in rows if not row.is_detail)
-        return tuple(filter(None, (*lines, self.outlook)))
-
-    @property
-    def details(self: Any) -> tuple[str, ...]:
-        """The rows that --details adds as plain lines, such as the causes on all nodes."""
-        return tuple(row.statement.text for row in self.rows if row.is_detail)
-
-    @property
-    def remedy(self: Any) -> str:
-        """The text of the first fix that no simulation has tested; usually empty."""
-        return next((fix.text for fix in self.fixes if not (fix.is_simulated or fix.is_detail)), "")
 
     @property
     def fix(self: Any) -> Fix | None:
@@ -126,7 +104,7 @@ class FindingKey(NamedTuple):
     about: str
 
 
-class Finding(RiskOrigin, FindingTextMixin, kw_only=True):
+class Finding(RiskOrigin, FindingMixin, kw_only=True):
     """A risk or a doubt that one object causes, with its rule and its place."""
 
     fixes: tuple[Fix, ...] = ()
@@ -165,9 +143,25 @@ class Finding(RiskOrigin, FindingTextMixin, kw_only=True):
     """False if the cause existed before the change, and is reported because it affects it."""
 
     @property
-    def harmed(self) -> tuple[LastingLoss, ...]:
-        """The other workloads that lose Ready pods for good. `--fail-on harm` fails for them."""
-        return lasting_losses(self.effects)
+    def notes(self) -> tuple[str, ...]:
+        """The rows as plain lines without those of --details, and then the outlook."""
+        rows = list(self.rows)
+        for effect in self.effects:
+            # The subject is the changed workload, and a bystander is any other that loses pods.
+            if effect.is_serious and (effect.is_bystander or effect.is_change_target):
+                rows.append(Row(Label.HARM, effect_sentence(effect)))
+        lines = (as_sentence_unless_ended(row.statement.text) for row in rows if not row.is_detail)
+        return tuple(filter(None, (*lines, self.outlook)))
+
+    @property
+    def details(self) -> tuple[str, ...]:
+        """The rows that --details adds as plain lines, such as the causes on all nodes."""
+        return tuple(row.statement.text for row in self.rows if row.is_detail)
+
+    @property
+    def harms_others(self) -> bool:
+        """Whether other workloads lose Ready pods for good. `--fail-on harm` fails for that."""
+        return any(effect.is_harmed for effect in self.effects)
 
     @property
     def leaves_object_unchecked(self) -> bool:

@@ -29,6 +29,7 @@ from kschedx.rows.row import Label
 from tests.advice.found import texts
 from tests.builders import cluster, node, pod
 from tests.command_lines import command_line
+from tests.lines import fix_result
 from tests.questions import QUESTIONS, ask
 from tests.screens import Screen
 
@@ -131,7 +132,7 @@ def test_manual_step_introduces_the_command_that_confirms_the_cause() -> None:
 def test_manual_way_round_a_fault_says_that_it_is_untested() -> None:
     step = ManualStep("Run one replica", remedy=RemedyKind.FEWER_REPLICAS)
 
-    assert Fix.of_manual_step(step).result == "not simulated"
+    assert fix_result(Fix.of_manual_step(step)) == "not simulated"
 
 
 def test_long_command_is_shown_on_one_line() -> None:

@@ -14,6 +14,7 @@ from tests.advice.managed import (
     why,
     write_cluster,
 )
+from tests.lines import fix_sentences
 from tests.questions import QUESTIONS, ask
 from tests.replay.simulate import clusters, drains
 from tests.screens import Screen
@@ -285,7 +286,7 @@ def test_other_class_for_a_claim_template_says_what_it_recreates_and_where_it_la
     )
 
     fixes = report["explanations"][0]["fixes"]["items"]
-    fix = next(each for each in fixes if "StorageClass gp3" in each["sentences"][0])
+    fix = next(each for each in fixes if "StorageClass gp3" in fix_sentences(each)[0])
     assert place in under(fix, "In git")
     assert ("recreates the StatefulSet" in under(fix, "Note")) == has_command
     assert ("kubectl replace" in fix["steps"][0]["command"]) == has_command

@@ -5,6 +5,7 @@ import json
 import pytest
 
 from tests.harms import unsaid_harm
+from tests.lines import fix_sentences
 from tests.questions import ask
 from tests.replay.simulate.clusters import budget, daemon_set, deployment, node, pod, stateful_set
 from tests.screens import Screen
@@ -197,7 +198,7 @@ def test_changed_job_is_recreated_with_its_running_pods(why):
 
     (fix,) = (f for f in found["fixes"]["items"] if f["steps"][0]["code"] == "lower-request")
     assert (fix["outcome"]["lowestReady"], fix["outcome"]["ready"]) == (0, 2)
-    assert "from 2100m to 2000m," in fix["sentences"][0]
+    assert "from 2100m to 2000m," in fix_sentences(fix)[0]
 
 
 def test_waiting_for_a_terminating_pod_names_the_victims_of_later_pods(why):

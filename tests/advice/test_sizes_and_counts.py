@@ -4,6 +4,7 @@ import pytest
 
 from kschedx.base.words import join_best_node_names
 from tests.diagnosis.custom_kinds import explained, said
+from tests.lines import fix_result
 from tests.replay.simulate.clusters import node, pod
 
 
@@ -14,7 +15,7 @@ def test_count_of_fitting_nodes_includes_those_with_a_lower_score() -> None:
 
     (dropped,) = (fix for fix in answer.fixes.items if fix.codes == ("drop-node-selector",))
     assert dropped.trial.best_nodes == ("n0", "n1", "n2", "n3", "n4")
-    assert "n0, n1 or 4 more" in dropped.result
+    assert "n0, n1 or 4 more" in fix_result(dropped)
 
 
 def test_count_is_a_minimum_if_only_the_best_nodes_are_known() -> None:

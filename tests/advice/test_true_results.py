@@ -7,6 +7,7 @@ import pytest
 from kschedx.advice.edits.resources import LowerRequest
 from kschedx.advice.remedy_kinds import RemedyKind
 from tests.advice.cards import tried
+from tests.lines import fix_sentences
 from tests.questions import answer_to, ask_about
 from tests.replay.autoscalers.node_pools import item
 from tests.replay.simulate import clusters
@@ -69,7 +70,7 @@ def test_removed_selector_has_the_value_that_the_pod_states(fixes):
     found = fixes([*nodes, pod("p", "5", nodeSelector={key: "n1-standard-16"})])
 
     assert "=n1-standard-16 from" in found["drop-node-selector lower-request"]["action"]
-    assert "n1-standard-16 may have less" in " ".join(found["add-node"]["sentences"])
+    assert "n1-standard-16 may have less" in " ".join(fix_sentences(found["add-node"]))
 
 
 def test_taint_of_a_whole_pool_reserves_its_nodes(fixes):

@@ -16,6 +16,7 @@ from kschedx.answers.question.setup import control_plane_of
 from kschedx.cli.main import run
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.workloads.statefulset import StatefulSet
+from tests.lines import fix_sentences, harmed_effects
 from tests.questions import ask
 from tests.replay.simulate.clusters import Raw, budget, choice, cluster, deployment, stateful_set
 from tests.replay.simulate.drains import ZONE, Parts, answer, pool, with_volumes
@@ -42,7 +43,10 @@ def shared_node() -> Parts:
 
 
 def harmed(report: Raw) -> list[tuple[str, int, int]]:
-    return [(each["workload"]["name"], each["before"], each["after"]) for each in report["harmed"]]
+    return [
+        (each["workload"]["name"], each["before"], each["after"]["min"])
+        for each in harmed_effects(report)
+    ]
 
 
 def check(parts: Parts, folder: Path, items: list[Raw], *options: str) -> tuple[int, list[Raw]]:
@@ -98,7 +102,11 @@ def test_victim_that_gets_another_node_and_own_downtime_are_no_harm() -> None:
     found = answer([*parts, urgent("db", "2", "n2")], f"{GROWS} --fail-on error --fail-on harm")
 
     assert found.screen.table["default/batch"] == "1 0 1 preempted, down for about 10s"
-    assert (found.status, found.screen.verdict[:7], found.report["harmed"]) == (0, "Unsafe:", [])
+    assert (found.status, found.screen.verdict[:7], harmed_effects(found.report)) == (
+        0,
+        "Unsafe:",
+        [],
+    )
 
 
 @pytest.mark.parametrize(("nodes", "zones", "after"), [(["n1"], "a", 0), (["n1", "n2"], "ab", 1)])
@@ -122,7 +130,7 @@ def test_stuck_drain_names_the_outage_and_fixes_both() -> None:
         "Stuck: .* StatefulSet default/db would end with no Ready pod", found.screen.verdict
     )
     assert found.fixes[0] == ["add-node", *found.fixes[1]]
-    with_node, without = (" ".join(fix["sentences"]) for fix in found.report["fixes"][:2])
+    with_node, without = (" ".join(fix_sentences(fix)) for fix in found.report["fixes"][:2])
     assert "db is down for about" in with_node
     assert "db still stay Pending" in without
 
@@ -166,7 +174,7 @@ def test_stuck_rollout_names_the_outage_and_fixes_both() -> None:
 def test_drain_with_a_moment_of_downtime_is_no_harm() -> None:
     found = answer([pool("aa"), deployment("web", "1", "n1")], "simulate-drain n1 --fail-on harm")
 
-    assert (found.status, found.report["harmed"]) == (0, [])
+    assert (found.status, harmed_effects(found.report)) == (0, [])
 
 
 @pytest.mark.parametrize(

@@ -6,6 +6,7 @@ from kschedx.answers.rollouts.upgrade_list import simulate_all
 from kschedx.base.errors import KschedxError
 from kschedx.input.redact.redact import Redaction
 from kschedx.replay.simulate.named_pods import derive_operator_workloads
+from tests.lines import story_lines, warning_lines
 from tests.replay.simulate import operators
 from tests.replay.simulate.clusters import choice, cluster, deployment, node, options, pod
 from tests.replay.simulate.operators import deleted, owned, resource, upgrade
@@ -108,7 +109,7 @@ def test_all_counts_each_resource_once_and_states_its_basis():
         "StatefulSet prometheus-k8s-shard-1": "compared",
         "postgresql z": "compared",
     }
-    assert "the pods of Ledger are replaced one at a time" in report.warnings[-1]
+    assert "the pods of Ledger are replaced one at a time" in warning_lines(report)[-1]
 
 
 @pytest.mark.parametrize(
@@ -142,4 +143,4 @@ def test_redaction_keeps_resources_and_roles():
     redacted = Redaction(SNAPSHOT).snapshot
     assert outline(redacted) == outline(SNAPSHOT)
     (pg,) = (item for item in derive_operator_workloads(redacted) if item.kind == "Cluster")
-    assert upgrade(redacted, pg.name).story[0].endswith("the primary last.")
+    assert story_lines(upgrade(redacted, pg.name))[0].endswith("the primary last.")

@@ -6,6 +6,7 @@ import re
 import pytest
 
 from tests.answers.operator_clusters import NODES, ZONE, specs, with_additions
+from tests.lines import fix_sentences
 from tests.questions import ask
 from tests.replay.simulate import operators
 from tests.replay.simulate.clusters import pod
@@ -208,7 +209,7 @@ def test_a_paused_resource_rolls_out_nothing(say, target):
 def commands(say, items, target):
     """The commands of the fix that lowers a request."""
     fixes = json.loads(say(items, "why", target, "-o", "json", "-q"))["explanations"][0]["fixes"]
-    fix = next(item for item in fixes["items"] if item["sentences"][0].startswith("Lower"))
+    fix = next(item for item in fixes["items"] if fix_sentences(item)[0].startswith("Lower"))
     return [step["command"] for step in fix["steps"] if step["command"]]
 
 

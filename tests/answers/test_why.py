@@ -19,6 +19,7 @@ from kschedx.output.reports.explanation import Explanation
 from kschedx.output.reports.why import WhyReport
 from tests.builders import budget, node, pod, snapshot
 from tests.builders import setup as setup_of
+from tests.lines import row_text
 from tests.storage_builders import claim, volume
 
 CHOICE = setup_of(Release())
@@ -195,7 +196,7 @@ def test_pod_gets_the_expected_situation_and_headline(
     ],
 )
 def test_rows_say_what_the_headline_leaves_out(case: str, fact: str) -> None:
-    assert fact in explained(*SITUATIONS[case][0]).summary
+    assert fact in row_text(explained(*SITUATIONS[case][0]).diagnosis)
 
 
 def test_every_situation_has_a_test_case() -> None:

@@ -4,7 +4,6 @@ from pathlib import Path
 
 import pytest
 
-from kschedx.cli.main import run
 from tests.compatibility.interface import interface, possible_codes
 
 PROMISES = Path(__file__).parents[1] / "fixtures" / "compatibility" / "interface.txt"
@@ -31,25 +30,3 @@ def test_every_current_name_is_in_the_list_of_released_names(
         PROMISES.write_text("".join(f"{line}\n" for line in sorted(today | promised())))
 
     assert sorted(today - promised()) == []
-
-
-@pytest.mark.parametrize(
-    ("command", "former", "current"),
-    [
-        ("why prod/api-7 -f example:pending", "--no-hints", "--no-fixes"),
-        ("simulate-upgrade sts/db -f example:upgrade", "--no-remedies", "--no-fixes"),
-        (
-            "simulate-upgrade sts/db -f example:upgrade --without pod/batch/report-x",
-            "--no-arrivals",
-            "--no-new-pods",
-        ),
-    ],
-)
-def test_former_names_work_and_are_hidden(
-    command: str, former: str, current: str, capsys: pytest.CaptureFixture[str]
-) -> None:
-    def printed(*more: str) -> tuple[int, str]:
-        return run([*command.split(), "-o", "json", *more]), capsys.readouterr().out
-
-    assert printed(former) == printed(current) != printed()
-    assert former not in printed("--help")[1]

@@ -5,6 +5,7 @@ from typing import Any
 from kschedx.model.api.pod import Pod
 from kschedx.output.reports.explanation import Explanation
 from tests.builders import replay
+from tests.lines import row_lines
 from tests.replay.simulate.clusters import Raw, cluster, node
 from tests.replay.simulate.custom_workloads import leader_worker_set
 
@@ -27,4 +28,4 @@ def explained(objects: list[Raw], *nodes: Raw, **spec: Any) -> Explanation:
 
 
 def said(answer: Explanation) -> str:
-    return " ".join((*answer.diagnosis.story, *(fix.text for fix in answer.fixes.items)))
+    return " ".join((*row_lines(answer.diagnosis), *(fix.text for fix in answer.fixes.items)))

@@ -16,6 +16,7 @@ from kschedx.output.reports.explanation import Explanation
 from tests.builders import cluster, node, pod, replay, snapshot
 from tests.diagnosis.cards import parts_of
 from tests.diagnosis.placement_rules import HOSTNAME, affinity, spread, template_changes
+from tests.lines import row_lines
 
 OWNED = {"ownerReferences": [{"kind": "ReplicaSet", "name": "web", "controller": True}]}
 TAINT = {"key": "team", "value": "a", "effect": "NoSchedule"}
@@ -86,14 +87,14 @@ def test_rule_of_the_template_is_not_blamed_on_a_webhook(rule: str) -> None:
     answer = explained(*workload(spec, spec), *objects)
 
     assert "webhook" not in " ".join(
-        (*answer.diagnosis.story, *(f.text for f in answer.fixes.items))
+        (*row_lines(answer.diagnosis), *(f.text for f in answer.fixes.items))
     )
 
 
 def test_added_rule_that_rejects_no_node_is_not_mentioned() -> None:
     answer = explained(*workload({}, affinity("podAntiAffinity", "db")), *FULL)
 
-    assert "template" not in " ".join(answer.diagnosis.story)
+    assert "template" not in " ".join(row_lines(answer.diagnosis))
 
 
 def test_removed_toleration_is_not_added_to_the_template_again() -> None:

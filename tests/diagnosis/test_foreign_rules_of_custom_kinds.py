@@ -16,6 +16,7 @@ from tests.diagnosis.placement_rules import (
     spread,
     template_changes,
 )
+from tests.lines import row_lines
 from tests.replay.simulate.argo_clusters import canary, rollout, updating
 from tests.replay.simulate.clusters import Raw
 from tests.replay.simulate.custom_workloads import advanced_set, clone_set, with_claims
@@ -90,7 +91,7 @@ def apart_from_stable(**written: Any) -> Explanation:
 def test_term_of_argo_rollouts_is_traced_to_its_setting() -> None:
     answer = apart_from_stable()
 
-    assert answer.diagnosis.story[-1].endswith(
+    assert row_lines(answer.diagnosis)[-1].endswith(
         "The controller adds it for the setting antiAffinity."
     )
     assert answer.fixes.items[0].text.startswith("Make the antiAffinity preferred")

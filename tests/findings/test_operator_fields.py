@@ -10,6 +10,7 @@ import re
 import pytest
 
 from kschedx.model.ecosystem.operators import OWNER_KINDS
+from tests.lines import fix_sentences
 from tests.replay.simulate.clusters import node
 from tests.replay.simulate.operators import resource
 
@@ -323,7 +324,7 @@ def test_fault_in_a_field_is_found_there(found, row, setting):
 def fix_texts(answer):
     findings = json.loads(answer.out)["findings"]
     return " ".join(
-        text for finding in findings for fix in finding["fixes"] for text in fix["sentences"]
+        text for finding in findings for fix in finding["fixes"] for text in fix_sentences(fix)
     )
 
 
@@ -449,7 +450,7 @@ def test_fields_with_a_form_of_their_own(found, row, fields, rule, field):
 def test_fix_of_a_new_resource_ends_with_how_its_request_is_computed(run, row, fields, end):
     (finding,) = json.loads(run(NODES, [manifest(row, **fields)], "-o", "json").out)["findings"]
 
-    assert finding["fixes"][0]["sentences"][-1].endswith(end)
+    assert fix_sentences(finding["fixes"][0])[-1].endswith(end)
 
 
 def inference_service(stop):

@@ -12,6 +12,7 @@ import subprocess
 import pytest
 
 from tests.judges.plans.generate import Cluster, full_cluster, objects
+from tests.lines import fix_sentences
 from tests.live.namespaces import Namespace, wait_until
 from tests.questions import ask
 from tests.replay.simulate.clusters import budget
@@ -56,7 +57,7 @@ def plan_of(*question: str) -> tuple[int, dict] | None:
     """Return the number and the JSON of the fix that moves pods, if it promises room for sure."""
     (explanation,) = json.loads(ask(*question, "-o", "json").out)["explanations"]
     for number, fix in enumerate(explanation["fixes"]["items"], start=1):
-        is_sure = "may take the room first" not in " ".join(fix["sentences"])
+        is_sure = "may take the room first" not in " ".join(fix_sentences(fix))
         if {step["code"] for step in fix["steps"]} == {"move-pods"} and is_sure:
             return number, fix
     return None

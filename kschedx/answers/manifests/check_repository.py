@@ -285,7 +285,7 @@ def _merge_findings(
     for findings, cluster in zip(findings_of_clusters, clusters, strict=True):
         for finding in findings:
             # The same text can be an inherited warning in one cluster, and an error in another.
-            gravity = finding.severity, finding.assessment.verdict, bool(finding.harmed)
+            gravity = finding.severity, finding.assessment.verdict, finding.harms_others
             key = finding.key, finding.message, finding.reported_position, gravity
             _, names = groups.setdefault(key, (finding, []))
             names.append(cluster.name)

@@ -236,7 +236,8 @@ def _worst_first(cases: Sequence[NodeCase]) -> list[NodeCase]:
     case_counts = Counter((case.outcome, case.cause) for case in cases)
 
     def rank(case: NodeCase) -> tuple[object, ...]:
-        severity = case.outcome.rank, case.assessment.verdict.rank, not case.harmed, not case.cause
+        harms = any(effect.is_harmed for effect in case.effects)
+        severity = case.outcome.rank, case.assessment.verdict.rank, not harms, not case.cause
         return *severity, -case_counts[case.outcome, case.cause], case.name
 
     return sorted(cases, key=rank)

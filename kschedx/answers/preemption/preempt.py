@@ -192,7 +192,6 @@ def _preempt_for_running_workload(
             effect for effect in left_short if effect.workload != outcome.workload
         ),
         victim_table=victims.table,
-        victim_rows=victims.table_as_rows,
         rows=in_label_order((*reported_rows, *setup.doubt_rows(snapshot), *victims.other_rows)),
     )
 
@@ -248,7 +247,6 @@ def _preempt_for_pod(
         changes=shown_diagnosis.culprit_changes if shown_diagnosis else (),
         outlook=diagnosis.outlook if shows_outlook else (),
         victim_table=victims.table,
-        victim_rows=victims.table_as_rows,
         rows=in_label_order(rows),
     )
     if not with_fixes or (assumed is None and investigation.recovers_by_itself):

@@ -36,8 +36,6 @@ class Victims(Record):
     other_rows: tuple[Row, ...]
     """The rows on what else the evictions do."""
     table: VictimTable = VictimTable()
-    table_as_rows: tuple[Row, ...] = ()
-    """What `table` says, with one row for each workload."""
 
 
 def explanatory_rows(
@@ -84,7 +82,7 @@ def describe_victims(
         rows.append(Row(Label.PREEMPTION, "breaks no PodDisruptionBudget", is_from_simulation=True))
     if scope.cluster.snapshot.lacks_pods:
         rows.append(Row(Label.UNSURE, "the input lacks some pods, so others may be evicted"))
-    return Victims(tuple(rows), table, tuple(victim_rows(outcome, scope)))
+    return Victims(tuple(rows), table)
 
 
 def rows_repeating_table(

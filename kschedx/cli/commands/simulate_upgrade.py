@@ -20,7 +20,6 @@ import typer
 
 from kschedx.base.errors import KschedxError, UsageError
 from kschedx.cli.arguments.completion import complete_workload
-from kschedx.cli.arguments.kubectl_options import hidden_option
 from kschedx.cli.arguments.options import (
     PRUNE_HELP,
     Accept,
@@ -195,9 +194,6 @@ def simulate_upgrade(
         bool, _simulation_option("--no-fixes", help="Do not search for fixes.")
     ] = False,
     fix: FixNumber = None,
-    # These are older spellings of --no-fixes and --no-new-pods, which scripts may still use.
-    no_remedies: Annotated[bool, hidden_option("--no-remedies")] = False,
-    no_arrivals: Annotated[bool, hidden_option("--no-arrivals")] = False,
     stop_seconds: StopSeconds = None,
     start_seconds: StartSeconds = 10,
     sources: Sources,
@@ -227,8 +223,6 @@ def simulate_upgrade(
       kschedx simulate-upgrade --all -n prod -f cluster.json
       kschedx simulate-upgrade --nodes pool=workers --like gke
     """
-    no_fixes = no_fixes or no_remedies
-    no_new_pods = no_new_pods or no_arrivals
     timing = parse_timing(stop_seconds, start_seconds)
     report_output = SimulationOutput(
         output, details, fix, parse_strictness(fail_on, accept), display

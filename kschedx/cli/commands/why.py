@@ -12,7 +12,6 @@ import typer
 from kschedx.base.errors import EXIT_FINDING, KschedxError, UsageError
 from kschedx.cli.arguments.command_line import repeatable_arguments
 from kschedx.cli.arguments.completion import complete_node, complete_target
-from kschedx.cli.arguments.kubectl_options import hidden_option
 from kschedx.cli.arguments.options import (
     AllNamespaces,
     AutoscalerOptions,
@@ -78,7 +77,6 @@ def why(
     ] = None,
     nodes: Annotated[bool, typer.Option("--nodes", help="Show one row for each node.")] = False,
     no_fixes: Annotated[bool, typer.Option("--no-fixes", help="Do not search for fixes.")] = False,
-    no_hints: Annotated[bool, hidden_option("--no-hints")] = False,  # old name of --no-fixes
     all_fixes: Annotated[
         bool, typer.Option("--all-fixes", help="Show more than the first 3 fixes.")
     ] = False,
@@ -149,7 +147,7 @@ def why(
         selector=parse_selector_text(selector or ""),
         node=node,
         with_nodes=nodes or (output is PageFormat.HTML and target is not None),
-        with_fixes=fix is not None or not (no_fixes or no_hints),
+        with_fixes=fix is not None or not no_fixes,
         all_fixes=all_fixes,
         for_short_screen=output is PageFormat.TEXT and not (details or all_fixes or fix),
         parallel_map=map_in_processes,

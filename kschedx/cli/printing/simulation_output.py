@@ -146,7 +146,8 @@ class SimulationOutput(NamedTuple):
         if self.fix is not None and not self.strictness.is_explicit:
             return 0  # the user has asked for a fix, and not for a verdict
         assessment = report.assessment  # the risks and doubts that the simulation has found
-        code = self.strictness.exit_code(report.outcome, assessment, harms=bool(report.harmed))
+        harms = any(effect.is_harmed for effect in report.effects)
+        code = self.strictness.exit_code(report.outcome, assessment, harms=harms)
         # Nobody intends a loss of nodes, so it gets no hint unless the user has set up a gate.
         is_gate = self.strictness.unsafe or self.strictness.is_explicit
         failing = assessment if code == EXIT_FINDING and is_gate else None

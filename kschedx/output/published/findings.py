@@ -12,7 +12,7 @@ from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.snapshot.field_path import ManifestField
 from kschedx.model.snapshot.snapshot import Source
 from kschedx.output.published.forms import published_form_of
-from kschedx.replay.simulate.effect import Effect, LastingLoss
+from kschedx.replay.simulate.effect import Effect
 from kschedx.rows.row import Row
 
 
@@ -23,6 +23,8 @@ class FindingJson(Record):
     object: ObjectName
     rows: tuple[Row, ...]
     """The facts that decide the finding, its harm, and the doubts."""
+    outlook: str
+    """Sentences on the state in which the change ends; may be empty."""
     about: str
     """The subject of the finding, such as a claim, a quota or a disruption budget.
 
@@ -62,16 +64,8 @@ class FindingJson(Record):
     """The folders of the clusters that have the finding, if the input is for several."""
     message: str
     """One line that says which objects are affected, what would happen to them, and why."""
-    notes: tuple[str, ...]
-    """The rows as plain lines without those of --details, and then the outlook."""
-    details: tuple[str, ...]
-    """The rows that --details adds as plain lines, such as the causes on all nodes."""
-    remedy: str
-    """The text of the first fix that no simulation has tested; usually empty."""
     fix: Fix | None
     """The first fix that the author of the manifests can make alone, or else the first fix."""
-    harmed: tuple[LastingLoss, ...]
-    """The other workloads that lose Ready pods for good. `--fail-on harm` fails for them."""
     fingerprint: str
     """A hash that identifies the finding, even if lines move or the cluster changes."""
 
@@ -80,6 +74,7 @@ class FindingJson(Record):
         return cls(
             object=finding.object,
             rows=finding.rows,
+            outlook=finding.outlook,
             about=finding.about,
             amount=finding.amount,
             effect=finding.effect,
@@ -95,11 +90,7 @@ class FindingJson(Record):
             field=finding.field,
             clusters=finding.clusters,
             message=finding.message,
-            notes=finding.notes,
-            details=finding.details,
-            remedy=finding.remedy,
             fix=finding.fix,
-            harmed=finding.harmed,
             fingerprint=finding.fingerprint,
         )
 

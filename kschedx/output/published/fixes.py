@@ -8,7 +8,7 @@ from kschedx.advice.edits.edit import KUBELET, Cost, Step
 from kschedx.advice.fix import Fix
 from kschedx.advice.fixes import Fixes, MoveOutcome, RejectedFix
 from kschedx.advice.kubectl.diffs import Diff
-from kschedx.advice.remedy_kinds import Approach, RemedyKind
+from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import Record
 from kschedx.model.api.json_patch import Operation
 from kschedx.model.cluster.wording.references import ObjectIdentity
@@ -18,7 +18,6 @@ from kschedx.output.markers import NodeNames
 from kschedx.output.published.forms import published_form_of
 from kschedx.replay.simulate.effect import Effect
 from kschedx.replay.simulate.outcome import Outcome
-from kschedx.rows.outcomes import Dip
 from kschedx.rows.row import Row
 
 _FOLLOW_UP: Final[Mapping[str, str]] = {
@@ -113,8 +112,6 @@ class FixJson(Record):
     """Whether the number of new nodes only adds up requests, as the pods are too many to replay."""
     harm: str
     """The reason not to make the fix; empty if it does no harm."""
-    dips: tuple[Dip, ...]
-    """The temporary drops in the number of Ready pods that the fix causes, by workload."""
     rule: str
     """The rule by which only --details shows the fix, such as "no-place"; else empty."""
     added_nodes: tuple[AddedNodes, ...]
@@ -125,8 +122,6 @@ class FixJson(Record):
     """The arguments that make the fix if they are added to the user's helm command."""
     remedy_kind: RemedyKind
     """What the fix does."""
-    approach: Approach | None
-    """A coarser form of `remedyKind`."""
     complete: bool
     """Whether the fix is known to solve the whole problem.
 
@@ -164,12 +159,6 @@ class FixJson(Record):
     """What to do, in one line, such as "Uncordon n1"."""
     rows: tuple[Row, ...]
     """The rows below the action: what the fix achieves and costs, and its commands."""
-    result: str
-    """What the fix achieves, as its Result rows say it."""
-    warning: str
-    """A warning against this fix. Only destructive fixes that users may well try have one."""
-    sentences: tuple[str, ...]
-    """The action and the rows as plain lines, without commands and diffs."""
 
     @classmethod
     def convert(cls, fix: Fix) -> Self:
@@ -182,13 +171,11 @@ class FixJson(Record):
             outcome=trial.outcome,
             is_estimate=trial.is_estimate,
             harm=fix.reason_to_avoid,
-            dips=trial.price.dips,
             rule=fix.rule,
             added_nodes=delivery.added_nodes,
             diffs=delivery.diffs,
             helm_arguments=delivery.helm_arguments,
             remedy_kind=fix.remedy_kind,
-            approach=fix.remedy_kind.approach,
             complete=fix.solves_problem,
             lasts=trial.is_lasting,
             evicts=trial.evicted_pods,
@@ -203,9 +190,6 @@ class FixJson(Record):
             ask=fix.ask,
             action=fix.action,
             rows=fix.rows,
-            result=fix.result,
-            warning=fix.warning,
-            sentences=fix.sentences,
         )
 
 

@@ -33,7 +33,6 @@ _MODULE_BY_PACKAGE: Final[Mapping[str, str]] = {
     "kschedx.replay.engine": "rejections",
     "kschedx.replay.simulate.controllers": "rollouts",
     "kschedx.replay.simulate": "outcomes",
-    "kschedx.rows.outcomes": "outcomes",
     "kschedx.rows": "rows",
 }
 """The module of this folder that has the forms for the types of a package. The first match counts.

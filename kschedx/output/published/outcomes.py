@@ -6,7 +6,7 @@ from kschedx.base.record import Record
 from kschedx.model.cluster.clock import Seconds
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.output.published.forms import published_form_of
-from kschedx.replay.simulate.effect import Effect, LastingLoss, Range
+from kschedx.replay.simulate.effect import Effect, Range
 from kschedx.replay.simulate.events import Disruption
 from kschedx.replay.simulate.outcome import (
     AdmissionStage,
@@ -20,7 +20,6 @@ from kschedx.replay.simulate.outcome import (
     Stop,
     StopCode,
 )
-from kschedx.rows.outcomes import Dip
 
 
 @published_form_of(Range)
@@ -73,20 +72,6 @@ class EffectJson(Record):
             not_checked=effect.not_checked,
             down_seconds=effect.down_seconds,
         )
-
-
-@published_form_of(LastingLoss)
-class LastingLossJson(Record):
-    """A workload that another one's change, or a drain, leaves with fewer Ready pods."""
-
-    workload: ObjectName
-    before: int
-    after: int
-    """The fewest Ready pods that it has in the end, while any drained nodes are still cordoned."""
-
-    @classmethod
-    def convert(cls, loss: LastingLoss) -> Self:
-        return cls(workload=loss.workload, before=loss.before, after=loss.after)
 
 
 @published_form_of(Stop)
@@ -334,18 +319,3 @@ class OutcomeJson(Record):
             queue=outcome.queue,
             reaches_goal=outcome.reaches_goal,
         )
-
-
-@published_form_of(Dip)
-class DipJson(Record):
-    """A temporary drop in a workload's number of Ready pods, caused by a fix."""
-
-    workload: str
-    """The workload's name in the output, such as "web" or "Deployment prod/web"."""
-    before: int
-    """Number of Ready pods before the fix."""
-    lowest: int
-
-    @classmethod
-    def convert(cls, dip: Dip) -> Self:
-        return cls(workload=dip.workload, before=dip.before, lowest=dip.lowest)

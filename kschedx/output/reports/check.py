@@ -30,11 +30,11 @@ from kschedx.changes.verdicts.assumption import Assumption
 from kschedx.changes.verdicts.doubt_subject import Uncertainty
 from kschedx.changes.verdicts.risk import Doubt, RiskCode, RiskTopic, Verdict
 from kschedx.findings.accept import without_accepted
-from kschedx.findings.fail_on import FailOn, Strictness
+from kschedx.findings.fail_on import Strictness
 from kschedx.findings.findings import (
     CheckOutcome,
     Finding,
-    FindingTextMixin,
+    FindingMixin,
     Severity,
     format_position,
 )
@@ -91,7 +91,7 @@ class Affected(Record):
         return format_position(self.place if self.field is None else self.field.place)
 
 
-class Problem(Record, FindingTextMixin):
+class Problem(Record, FindingMixin):
     """A problem with one cause, and all objects that it affects."""
 
     rule: str
@@ -103,7 +103,7 @@ class Problem(Record, FindingTextMixin):
     """The cause in a few words, which the text output prints below the line that is at fault."""
     rows: tuple[Row, ...]
     """The facts that decide the problem, as far as they hold for all of its objects."""
-    outlook: Hidden[str]
+    outlook: str
     """Sentences on the state in which the change ends; empty if there are several objects."""
     fixes: tuple[Fix, ...]
     """The fixes for the first affected object that has any. They may help the others too."""
@@ -117,21 +117,6 @@ class Problem(Record, FindingTextMixin):
     def message(self) -> str:
         """One line that says which objects are affected, what would happen to them, and why."""
         return super().message
-
-    @published
-    def notes(self) -> tuple[str, ...]:
-        """The rows as plain lines without those of --details, and then the outlook."""
-        return super().notes
-
-    @published
-    def details(self) -> tuple[str, ...]:
-        """The rows that --details adds as plain lines, such as the causes on all nodes."""
-        return super().details
-
-    @published
-    def remedy(self) -> str:
-        """The text of the first fix that no simulation has tested; usually empty."""
-        return super().remedy
 
     @published
     def fix(self) -> Fix | None:
@@ -334,26 +319,6 @@ class CheckReport(Report, kw_only=True):
     """The paths and patterns of --exclude and of the settings file."""
 
     @published
-    def fail_on(self) -> FailOn:
-        """The lowest severity that makes the check fail."""
-        return self.strictness.level
-
-    @published
-    def fail_on_harm(self) -> bool:
-        """Whether a finding with `harmed` workloads makes the check fail too."""
-        return self.strictness.harm
-
-    @published
-    def fail_on_unsafe(self) -> bool:
-        """Whether the verdicts `refused`, `stuck` and `unsafe` make the check fail too."""
-        return self.strictness.unsafe
-
-    @published
-    def fail_on_risk(self) -> bool:
-        """Whether any verdict but `ok` makes the check fail too."""
-        return self.strictness.risk
-
-    @published
     def effects(self) -> tuple[Effect, ...]:
         """The worst effect on each workload in any of the findings."""
         return worst_per_workload(effect for finding in self.findings for effect in finding.effects)
@@ -395,7 +360,9 @@ class CheckReport(Report, kw_only=True):
         """
         # These objects have a finding that already says that it is unknown if they get their pods.
         reported = {finding.object for finding in self.findings if finding.leaves_object_unchecked}
-        hidden = (name for name in self.not_checked if self.fail_on_risk and name not in reported)
+        hidden = (
+            name for name in self.not_checked if self.strictness.risk and name not in reported
+        )
         return without_accepted(_doubts_about(hidden), self.strictness.accepted)
 
     @property
@@ -540,7 +507,7 @@ class CheckReport(Report, kw_only=True):
         return self.strictness.fails(
             is_error=finding.severity is Severity.ERROR,
             is_warning=finding.severity is Severity.WARNING,
-            harms=bool(finding.harmed),
+            harms=finding.harms_others,
             assessment=finding.assessment,
         )
 

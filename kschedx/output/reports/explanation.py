@@ -14,7 +14,7 @@ from collections.abc import Hashable, Iterator, Mapping
 
 from kschedx.advice.fixes import Fixes
 from kschedx.base.record import Record, field, replace
-from kschedx.base.words import as_sentence, as_sentence_unless_ended, join_few_names
+from kschedx.base.words import as_sentence, join_few_names
 from kschedx.diagnosis.autoscaling.report import ScaleUpReport
 from kschedx.diagnosis.forecasts.if_pods_leave import NO_WHAT_IF, PreemptionSummary, WhatIf
 from kschedx.diagnosis.history.change import RecentChange
@@ -74,13 +74,8 @@ class ReportedDiagnosis(Record):
     """The pod's workload, if that should serve and has no Ready pod; otherwise None."""
 
     @published
-    def story(self) -> tuple[str, ...]:
-        """The rows as plain lines."""
-        return tuple(row.statement.text for row in self.rows)
-
-    @published
     def statements(self) -> tuple[Statement, ...]:
-        """The clauses of `reason` and the lines of `story`, each with what it rests on."""
+        """The clauses of `reason` and the rows as plain lines, each with what it rests on."""
         clauses = self.clauses or (Statement(self.reason),)
         statements = (*clauses, *(row.statement for row in self.rows))
         return tuple(statement for statement in statements if statement.text)
@@ -263,11 +258,6 @@ class Explanation(Record):
         if self.situation.is_problem or self.is_stuck_on_node:
             return True
         return self.placement is not None and bool(self.placement.drift)
-
-    @published
-    def summary(self) -> str:
-        """One paragraph on how the cause keeps the pod from running."""
-        return " ".join(map(as_sentence_unless_ended, self.diagnosis.story))
 
     @published
     def waiting(self) -> str:

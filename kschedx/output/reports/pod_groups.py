@@ -50,11 +50,6 @@ class PodGroupReport(BatchReport, kw_only=True):
         return in_label_order((*self.group.rows, *self.gaps))
 
     @published
-    def story(self) -> tuple[str, ...]:
-        """The rows as plain lines."""
-        return tuple(row.statement.text for row in self.rows)
-
-    @published
     def outlook(self) -> tuple[str, ...]:
         """A sentence on what happens if nobody acts; empty if that is not known."""
         return (self.group.outlook.text,) if self.group.outlook else ()
@@ -133,11 +128,6 @@ class QueueReport(BatchReport, kw_only=True):
             f"the queue uses {unit.format_number(allocated)} of its fair share of "
             f"{unit.format_with_noun(deserved)}, and runs {running}",
         )
-
-    @published
-    def story(self) -> tuple[str, ...]:
-        """The rows as plain lines."""
-        return tuple(row.statement.text for row in self.rows)
 
     @published
     def outlook(self) -> tuple[str, ...]:

@@ -14,7 +14,6 @@ from collections.abc import Iterator, Sequence
 
 from kschedx.advice.fix import Fix
 from kschedx.advice.fixes import Fixes, fix_by_number
-from kschedx.base.record import replace
 from kschedx.base.words import (
     as_sentence_keeping_names,
     format_count,
@@ -45,7 +44,7 @@ from kschedx.output.reports.victim_table import VictimTable
 from kschedx.output.reports.victims import HigherPriority, RecordedVictim
 from kschedx.replay.simulate.effect import Effect
 from kschedx.replay.simulate.outcome import Outcome
-from kschedx.rows.row import Label, Row, in_label_order
+from kschedx.rows.row import Row
 
 
 class PreemptReport(PreemptionDryRun, kw_only=True):
@@ -98,8 +97,6 @@ class PreemptReport(PreemptionDryRun, kw_only=True):
     """What to do next; null if the pod fits, or if no search for fixes was made."""
     rows: tuple[Row, ...] = ()
     """The facts that decide, and what the evictions do besides."""
-    victim_rows: Hidden[tuple[Row, ...]] = ()
-    """What `victim_table` says, with one row for each workload."""
     rows_in_table: Hidden[tuple[Row, ...]] = ()
     """The rows of the fix with this priority that only repeat `victim_table`."""
     outlook: tuple[str, ...] = ()
@@ -349,12 +346,6 @@ class PreemptReport(PreemptionDryRun, kw_only=True):
             )
             return f"no pod {where} has a lower priority"
         return self.diagnosis
-
-    @published
-    def story(self) -> tuple[str, ...]:
-        """The rows as plain lines, with some on the victims."""
-        victims = (replace(row, label=Label.PREEMPTION) for row in self.victim_rows)
-        return tuple(row.statement.text for row in in_label_order((*victims, *self.rows)))
 
     def dry_run_paragraphs(self) -> Iterator[TopicParagraph]:
         """Yield paragraphs on the nodes that were tried, and on why evictions do not help there."""

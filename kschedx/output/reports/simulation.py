@@ -7,15 +7,13 @@ appear in JSON, except for the `Hidden` fields.
 This class is not in `report.py`, so that `kschedx why` starts without importing `Assessment`.
 """
 
-from collections.abc import Iterable
 from typing import Final
 
 from kschedx.advice.fixes import RejectedFix
-from kschedx.base.words import as_sentence_unless_ended
 from kschedx.changes.verdicts.assessment import Assessment
 from kschedx.output.markers import Hidden, published
 from kschedx.output.reports.report import Report
-from kschedx.replay.simulate.effect import Effect, LastingLoss, lasting_losses
+from kschedx.replay.simulate.effect import Effect
 from kschedx.rows.row import Label, Row
 
 _WARNING_LABELS: Final = (Label.THEN, Label.HARM, Label.UNSURE, Label.ASSUMES, Label.NOTE)
@@ -48,11 +46,6 @@ class SimulationReport(Report, kw_only=True):
     """One example of each kind of fix that is not offered, because it breaks a rule for fixes."""
 
     @published
-    def harmed(self) -> tuple[LastingLoss, ...]:
-        """The other workloads that lose Ready pods for good. `--fail-on harm` fails for them."""
-        return lasting_losses(self.effects)
-
-    @published
     def message(self) -> str:
         """The verdict in one or two sentences. They begin with a word such as "OK" or "Stuck"."""
         return self.assessment.verdict_text(self.prediction)
@@ -62,17 +55,6 @@ class SimulationReport(Report, kw_only=True):
         """The symptom and the cause, as one clause."""
         return ": ".join(filter(None, (self.symptom, self.cause)))
 
-    @published
-    def story(self) -> tuple[str, ...]:
-        """The rows on what happens in the simulation as plain lines, and then the outlook."""
-        rows = (row.statement.text for row in self.rows if not is_warning(row))
-        return tuple(map(as_sentence_unless_ended, filter(None, (*rows, self.outlook))))
-
-    @published
-    def warnings(self) -> tuple[str, ...]:
-        """The rows on side effects, further obstacles and doubts, as plain lines."""
-        return warning_lines(self.rows)
-
 
 def is_warning(row: Row) -> bool:
     """Return whether a simulation's row is on a side effect, a further obstacle or a doubt."""
@@ -80,8 +62,3 @@ def is_warning(row: Row) -> bool:
         # Such a row names victims, unless it is a detail on why a pod stays Pending.
         return not row.is_detail
     return row.label in _WARNING_LABELS
-
-
-def warning_lines(rows: Iterable[Row]) -> tuple[str, ...]:
-    """Return the rows on side effects, further obstacles and doubts, as plain lines."""
-    return tuple(as_sentence_unless_ended(row.statement.text) for row in rows if is_warning(row))

@@ -30,9 +30,9 @@ from kschedx.changes.verdicts.risk import Doubt, Verdict
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.output.markers import Hidden, published
 from kschedx.output.reports.report import Report
-from kschedx.output.reports.simulation import SimulationReport, warning_lines
+from kschedx.output.reports.simulation import SimulationReport
 from kschedx.replay.simulate.controllers.facts import Basis, StrategyStep
-from kschedx.replay.simulate.effect import Effect, LastingLoss, lasting_losses, worst_per_workload
+from kschedx.replay.simulate.effect import Effect, worst_per_workload
 from kschedx.rows.row import Label, Row
 
 CANNOT_SIMULATE: Final = "its kind of rollout is not simulated"
@@ -217,7 +217,7 @@ class RolloutSummary(Record):
     """How kschedx knows what the workload's controller does."""
     strategy_step: StrategyStep | None = None
     """The step that an Argo Rollout reaches, and the peak that it needs; null for other kinds."""
-    rows: Hidden[tuple[Row, ...]] = ()
+    rows: tuple[Row, ...] = ()
     """The rows below the rollout's entry in the list.
 
     They say what the simulation assumes, or what harm the rollout does if the workloads change
@@ -228,11 +228,6 @@ class RolloutSummary(Record):
     assessment: Assessment = Assessment()
     is_ok_but_for_doubts: Hidden[bool] = False
     """Whether the verdict would be OK if everything that was not checked is harmless."""
-
-    @published
-    def harmed(self) -> tuple[LastingLoss, ...]:
-        """The other workloads that lose Ready pods for good."""
-        return lasting_losses(self.effects)
 
     @property
     def is_uneventful(self) -> bool:
@@ -295,11 +290,6 @@ class RolloutList(Report, kw_only=True):
         return worst_per_workload(effect for rollout in self.rollouts for effect in rollout.effects)
 
     @published
-    def harmed(self) -> tuple[LastingLoss, ...]:
-        """The workloads that lose Ready pods for good. `--fail-on harm` fails for them."""
-        return lasting_losses(self.effects)
-
-    @published
     def assessment(self) -> Assessment:
         """The risks and doubts of all rollouts."""
         why = "" if self.together else self.why_not_checked
@@ -323,13 +313,7 @@ class RolloutList(Report, kw_only=True):
         counts = describe_verdict_counts(verdicts, "rollout", may_be_stuck)
         return f"{self.assessment.verdict.headline_word}: {counts}."
 
-    @published
-    def warnings(self) -> tuple[str, ...]:
-        """The rows on the rollouts' side effects and on doubts, as plain lines."""
-        rows_of_rollouts = (row for rollout in self.rollouts for row in rollout.rows)
-        return warning_lines(dict.fromkeys((*rows_of_rollouts, *self.rows)))
-
-    @published
+    @property
     def story(self) -> tuple[str, ...]:
         """A sentence that says whether the workloads were simulated together or one at a time."""
         if not self.rollouts:

@@ -31,7 +31,7 @@ from kschedx.output.markers import Hidden, NodeNames, published
 from kschedx.output.reports.drain import DrainReport
 from kschedx.output.reports.simulation import SimulationReport
 from kschedx.output.reports.upgrade import RolloutReport
-from kschedx.replay.simulate.effect import Effect, LastingLoss, lasting_losses
+from kschedx.replay.simulate.effect import Effect
 
 _USUALLY_SHOWN_IN_FULL: Final = 4
 _MAX_SHOWN_IN_FULL: Final = 25
@@ -199,11 +199,6 @@ class NodeCase(Record):
     assessment: Assessment
     domain: str = ""
     """What the label's value stands for, such as "zone"; empty if the case is one node."""
-
-    @published
-    def harmed(self) -> tuple[LastingLoss, ...]:
-        """The workloads that lose Ready pods for good."""
-        return lasting_losses(self.effects)
 
 
 class FragileWorkload(Record):

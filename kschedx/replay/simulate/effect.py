@@ -135,26 +135,9 @@ class Effect(Record):
         )
 
 
-class LastingLoss(Record):
-    """A workload that another one's change, or a drain, leaves with fewer Ready pods."""
-
-    workload: ObjectName
-    before: int
-    after: int
-    """The fewest Ready pods that it has in the end, while any drained nodes are still cordoned."""
-
-
 def harmed_effects(effects: Iterable[Effect]) -> tuple[Effect, ...]:
     """Return the effects on harmed bystanders. These make the option `--fail-on harm` fail."""
     return tuple(effect for effect in effects if effect.is_harmed)
-
-
-def lasting_losses(effects: Iterable[Effect]) -> tuple[LastingLoss, ...]:
-    """Return the `harmed_effects` in the form in which JSON reports show them."""
-    return tuple(
-        LastingLoss(effect.workload, effect.before, effect.after.min)
-        for effect in harmed_effects(effects)
-    )
 
 
 def effects_worse_than(effects: Iterable[Effect], baseline: Iterable[Effect]) -> list[Effect]:

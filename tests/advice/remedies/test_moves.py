@@ -12,6 +12,7 @@ from tests.case_files import OPTIMA
 from tests.form import form_faults
 from tests.harms import fixes_of
 from tests.judges.plans.answers import planned_moves, planned_nodes
+from tests.lines import fix_result
 from tests.questions import ask
 from tests.replay.simulate.clusters import budget, daemon_set, deployment, node, pod, stateful_set
 from tests.screens import Screen, flat
@@ -195,7 +196,7 @@ def test_other_waiting_pod_is_included_if_there_is_room_for_both(run):
 
     assert (codes(fix), fix["complete"]) == (["move-pods"] * 2, True)
     assert fix["outcome"]["othersPlaced"] == ["default/rival"]
-    assert "rival" in fix["result"]
+    assert "rival" in fix_result(fix)
 
 
 PINNED = {"nodeSelector": {HOST: "a"}, "volumes": [{"name": "data", "hostPath": {"path": "/d"}}]}

@@ -1,5 +1,7 @@
 """Joins the commands of an option with the script that it is for."""
 
+from tests.lines import fix_result
+
 
 def with_option(script, fix):
     """Return both as one script; None if a person has to make a part of the option."""
@@ -21,5 +23,5 @@ def promised_risk(report, fix):
     """Return the code and the workload of the risk that an option says it removes."""
     risks = [risk for risk in report["assessment"]["risks"] if risk["workload"]]
     names = ["{namespace}/{name}".format(**risk["workload"]) for risk in risks]
-    place = next((at for at, name in enumerate(names) if f" {name} " in fix["result"]), 0)
+    place = next((at for at, name in enumerate(names) if f" {name} " in fix_result(fix)), 0)
     return risks[place]["code"], names[place]

@@ -114,7 +114,7 @@ def test_gates(options, code, cluster, tmp_path):
     assert ask("try", *cluster, *options.split(), "kubectl", "apply", "-f", file)[0] == code
 
 
-def test_a_baseline_that_accepts_the_doubt_accepts_the_risk(cluster, tmp_path):
+def test_a_baseline_that_accepts_the_doubt_does_not_accept_the_risk(cluster, tmp_path):
     entry = {"rule": "not-checked", "kind": "Service", "namespace": "prod", "name": "new"}
     accepted = {"kind": "CheckBaseline", "accepted": [entry | {"about": "traffic"}]}
     (baseline := tmp_path / "baseline.json").write_text(json.dumps(accepted))
@@ -122,7 +122,7 @@ def test_a_baseline_that_accepts_the_doubt_accepts_the_risk(cluster, tmp_path):
 
     report = report_of("check", saved(tmp_path, service(tier="back")), *options, *cluster)
 
-    assert report["findings"] == []
+    assert [finding["rule"] for finding in report["findings"]] == ["no-endpoints"]
 
 
 @pytest.mark.parametrize("broken", [service(tier="back"), service("https")])

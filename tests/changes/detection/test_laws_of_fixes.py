@@ -8,6 +8,7 @@ import yaml
 from kschedx.replay.apiserver.merging.patches import json_patched
 from tests.changes.detection.manifests import deployment, job_spec, manifest, named, running, saved
 from tests.changes.detection.recordings import merged, risks_of, tried
+from tests.lines import fix_result, fix_sentences
 from tests.questions import ask
 from tests.replay.simulate import clusters
 
@@ -216,8 +217,8 @@ def test_a_rollout_that_preempts_its_own_pods_stops_one_first(tmp_path):
     fixes = tried(("-f", file, "--complete"), script)["fixes"]
 
     assert "(maxSurge 0, maxUnavailable 1)" in fixes[0]["action"]
-    assert fixes[0]["dips"][0]["lowest"] == fixes[0]["effects"][0]["lowest"]["min"]
-    assert f"keeps {fixes[0]['dips'][0]['lowest']} Ready pod" in fixes[0]["result"]
-    assert "default/web may drop from 3 to 1 Ready pod" in " ".join(fixes[0]["sentences"])
+    lowest = fixes[0]["effects"][0]["lowest"]["min"]
+    assert f"keeps {lowest} Ready pod" in fix_result(fixes[0])
+    assert "default/web may drop from 3 to 1 Ready pod" in " ".join(fix_sentences(fixes[0]))
     (other,) = (fix for fix in fixes if "does not preempt" in fix["action"])
     assert "- priorityClassName: high" in other["diffs"][0]["lines"]

@@ -10,6 +10,7 @@ from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod
 from kschedx.output.reports.explanation import Explanation
 from tests.builders import node, pod, replay, snapshot
+from tests.lines import row_text
 
 WAITING = {
     "containerStatuses": [{"name": "c", "state": {"waiting": {"reason": "ContainerCreating"}}}]
@@ -27,7 +28,7 @@ def explained(*objects: Object, **changes: Any) -> Explanation:
 def told(*objects: Object, **changes: Any) -> str:
     found = explained(*objects, **changes)
     fixes = [fix.text for fix in found.fixes.items] if found.fixes else []
-    return " ".join((found.message, found.summary, found.waiting, *fixes))
+    return " ".join((found.message, row_text(found.diagnosis), found.waiting, *fixes))
 
 
 def event(reason: str, message: str, component: str = "", at: str = "09:59") -> Event:

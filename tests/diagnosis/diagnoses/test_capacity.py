@@ -17,6 +17,7 @@ from kschedx.output.reports.explanation import Explanation
 from kschedx.rows.row import Label
 from tests.builders import budget, node, pod, replay, snapshot
 from tests.diagnosis.cards import Values, parts_of
+from tests.lines import row_text
 
 NOW = "2026-03-10T09:00:00Z"
 GPU = "nvidia.com/gpu"
@@ -433,4 +434,4 @@ def test_pods_that_wait_for_other_nodes_or_resources_are_not_counted(resource, s
         pod(f"other-{n}", requests={resource: "2"}, status=status, spec=spec) for n in range(4)
     ]
 
-    assert "other pods wait" not in explained(*FULL, *others).summary
+    assert "other pods wait" not in row_text(explained(*FULL, *others).diagnosis)

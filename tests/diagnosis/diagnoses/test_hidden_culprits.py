@@ -8,6 +8,7 @@ from tests.builders import node, pod
 from tests.diagnosis.cards import parts_of
 from tests.diagnosis.diagnoses.answers import advice, answer
 from tests.diagnosis.diagnoses.reported import SELECTOR, declined, explained, made
+from tests.lines import row_lines
 
 TAINT = "1 node(s) had untolerated taint {pool: ci}"
 
@@ -50,7 +51,7 @@ def test_installer_uses_the_host_network(host: bool, plugin: bool) -> None:
     agents = [pod("calico-node-x", node="n1", metadata=owned)] if plugin else []
     found = answer(new, *agents, pod(spec={"hostNetwork": host}))
     assert ("add-toleration" in found.fixes.items[0].codes) is (host and not plugin)
-    assert ("hostNetwork" in " ".join(found.diagnosis.story)) is host
+    assert ("hostNetwork" in " ".join(row_lines(found.diagnosis))) is host
 
 
 @pytest.mark.parametrize(

@@ -29,6 +29,7 @@ from tests.diagnosis.diagnoses.placed_pods import (
     placed,
     with_ready,
 )
+from tests.lines import row_text
 from tests.questions import ask
 from tests.storage_builders import claim
 
@@ -222,7 +223,7 @@ def test_rejection_blames_node_name_only_if_the_template_has_it(name: str) -> No
     owners = {"ownerReferences": [{"kind": "ReplicaSet", "name": "rs", "controller": True}]}
     cluster = held(failed("OutOfcpu", metadata=owners), msgspec.convert(raw, ReplicaSet))
 
-    assert ("spec.nodeName" in explained(cluster).summary) is bool(name)
+    assert ("spec.nodeName" in row_text(explained(cluster).diagnosis)) is bool(name)
 
 
 @pytest.mark.parametrize(("at", "cause"), [(OLD, "not-started"), (YOUNG, "starting")])

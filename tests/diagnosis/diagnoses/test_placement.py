@@ -8,7 +8,7 @@ import pytest
 
 from kschedx.advice.edits.placement import AddToleration
 from kschedx.advice.harm import prices_of
-from kschedx.advice.remedy_kinds import Approach
+from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.answers.pending.why import WhyQuestion, why
 from kschedx.answers.question.setup import set_up
 from kschedx.base.record import replace
@@ -94,7 +94,7 @@ def test_only_a_near_value_is_offered_as_a_correction(
     fixes = (
         why(held, WhyQuestion("default/p", with_fixes=True), set_up()).explanations[0].fixes.items
     )
-    corrections = [fix.message for fix in fixes if fix.remedy_kind.approach is Approach.CORRECT]
+    corrections = [fix.message for fix in fixes if fix.remedy_kind is RemedyKind.CORRECT_VALUE]
 
     assert len(corrections) == bool(meant)
     assert all(meant in each for each in corrections)

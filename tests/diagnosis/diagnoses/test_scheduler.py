@@ -12,6 +12,7 @@ from kschedx.model.api.scheduling import KubePodGroup, KubeWorkload
 from kschedx.output.reports.explanation import Explanation
 from tests.builders import node, pod, replay, snapshot
 from tests.diagnosis.cards import parts_of
+from tests.lines import row_text
 
 NOW = "2026-03-01T10:00:00Z"
 OLD = {"creationTimestamp": "2026-03-01T09:00:00Z"}
@@ -101,7 +102,9 @@ def test_what_if_changes_never_blame_the_scheduler() -> None:
 def test_newer_scheduled_pod_shows_that_the_scheduler_runs(owner: str, *, down: bool) -> None:
     newer = pod("q", node="n1", metadata={"creationTimestamp": NOW, **owned(owner)})
 
-    assert ("has handled newer pods" in explained(pod(metadata=OLD), newer).summary) is not down
+    assert (
+        "has handled newer pods" in row_text(explained(pod(metadata=OLD), newer).diagnosis)
+    ) is not down
 
 
 def test_silent_scheduler_is_told_with_the_state_of_its_pod() -> None:

@@ -23,6 +23,7 @@ from tests.diagnosis.diagnoses.placed_pods import (
     initializing,
     placed,
 )
+from tests.lines import fix_sentences, row_text
 from tests.questions import ask
 
 FULL = node("worker", allocatable={"pods": "1"}), pod("other", node="worker")
@@ -153,7 +154,7 @@ def test_the_first_start_of_a_node_is_no_restart(joined: str, restarted: bool) -
     ready = {"type": "Ready", "status": "True", "lastTransitionTime": "2026-03-10T09:02:00Z"}
     host = node(status={"conditions": [ready]})
     host = replace(host, metadata=replace(host.metadata, creation_timestamp=joined))
-    assert ("Ready again" in answer(host, placed()).summary) is restarted
+    assert ("Ready again" in row_text(answer(host, placed()).diagnosis)) is restarted
 
 
 @pytest.mark.parametrize(("pods", "first"), [(3, "Release any addresses"), (60, "Add addresses")])
@@ -185,5 +186,5 @@ def test_a_planned_pod_is_not_recreated(tmp_path) -> None:
 
     fix = report["findings"][0]["fixes"][0]
     assert [step["code"] for step in fix["steps"]] == ["lower-request"]
-    assert "recreate" not in " ".join(fix["sentences"]).lower()
+    assert "recreate" not in " ".join(fix_sentences(fix)).lower()
     assert "recreate the pod" in advice(answer(node(), requesting))[0]

@@ -154,7 +154,7 @@ def test_deletion_of_a_bare_culprit_is_simulated_and_waits_for_its_owner():
     (fix,) = (each for each in fixes["items"] if each["action"].startswith("Delete pod"))
     assert fix["complete"]
     assert "has agreed" in fix["steps"][0]["wait"]
-    assert not any("scratch-notebook" in each["warning"] for each in fixes["avoid"])
+    assert not any("scratch-notebook" in each["action"] for each in fixes["avoid"])
 
 
 def test_preempt_names_the_culprit_too():

@@ -25,6 +25,7 @@ from tests.diagnosis.leads.incidents import (
     event,
     program,
 )
+from tests.lines import row_lines
 from tests.sample import PARTS, part_of
 from tests.screens import flat
 
@@ -125,8 +126,8 @@ def test_nothing_that_has_not_begun_is_promised_an_hour_later(part: int) -> None
     for name, case in cases(part).items():
         later = an_hour_later(case)
         report = later.report()
-        told = [report["message"], *report.get("story", ()), *report.get("outlook", ())]
-        told += [" ".join((*d.get("story", ()), *d.get("outlook", ()))) for d in diagnoses(report)]
+        told = [report["message"], *row_lines(report), *report.get("outlook", ())]
+        told += [" ".join((*row_lines(d), *d.get("outlook", ()))) for d in diagnoses(report)]
         if has_forecast(report):
             forecasts += 1
             told = [flat(later.answer())]

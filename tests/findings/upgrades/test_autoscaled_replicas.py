@@ -11,6 +11,7 @@ from kschedx.model.snapshot.admission.field_owners import LAST_APPLIED
 from tests.findings.sets import document, running, workload
 from tests.findings.upgrades import objects
 from tests.findings.upgrades.objects import FLUX, HELM, argo_cd, spec_fields, value
+from tests.lines import fix_sentences, row_lines
 
 hpa = partial(objects.hpa, kind="Deployment")
 keda_hpa = partial(objects.keda_hpa, kind="Deployment")
@@ -119,7 +120,7 @@ def test_a_conflict_names_the_autoscaler_and_what_forcing_it_does(shop):
         "a server-side apply would fail with a conflict in Deployment prod/db: "
         "HorizontalPodAutoscaler db has set spec.replicas since"
     )
-    assert "would drop from 6 to 3 replicas" in told["remedy"]
+    assert "would drop from 6 to 3 replicas" in " ".join(fix_sentences(told["fixes"][0]))
     assert shop.outcome(web(3)) == "not-checked"
 
 
@@ -237,7 +238,7 @@ def test_a_deleted_autoscaler_brings_no_replicas_back(shop, stored, written, nam
     assert shop.rules(new + written) == [DEADLOCK, RESET]
     (doubt,) = (f for f in findings(shop, new) if f["rule"] != RESET)
     assert doubt["rule"] == "not-checked"
-    assert any("whether Helm deletes Horizontal" in note for note in doubt["notes"])
+    assert any("whether Helm deletes Horizontal" in note for note in row_lines(doubt))
 
 
 @pytest.mark.parametrize(

@@ -7,6 +7,7 @@ import pytest
 
 from tests.judges.describe.compare import answer
 from tests.judges.describe.disturb import LOSSLESS, LOSSY
+from tests.lines import row_lines
 from tests.questions import FIXTURES, ask
 
 PASTED = FIXTURES / "pasted"
@@ -174,7 +175,7 @@ def test_replay_that_differs_from_the_message_only_shows_an_obstacle():
     found = diagnosis(text.replace("cpu:  2", "cpu:  7"))
 
     assert found["code"] == "fields-not-read"
-    assert "Needs: 7 cpu" in found["story"]
+    assert "Needs: 7 cpu" in row_lines(found)
     assert [row["label"] for row in found["rows"] if "one obstacle" in row["text"]] == ["Found"]
 
 
@@ -321,7 +322,7 @@ def test_pod_without_nodes_gets_its_own_fields_and_a_next_step(reason, fact, com
 
     (explanation,) = answer(["why"], text, fixes=True).report["explanations"]
 
-    assert fact in " ".join(explanation["diagnosis"]["story"])
+    assert fact in " ".join(row_lines(explanation["diagnosis"]))
     assert explanation["fixes"]["items"][0]["steps"][0]["confirm"] == command
 
 
@@ -442,7 +443,7 @@ def test_events_alone_give_the_warning_that_names_the_error():
     placed = "9m   Normal   Scheduled   pod/web   Successfully assigned default/web to n1"
     text = "\n".join([head, placed, pull, row.format("1m", "Error: ImagePullBackOff"), ""])
 
-    assert "403 Forbidden" in " ".join(diagnosis(text)["story"])
+    assert "403 Forbidden" in " ".join(row_lines(diagnosis(text)))
 
 
 def test_described_node_gets_no_command_that_refuses_text():

@@ -13,6 +13,7 @@ from tests.input.repository.trees import (
     report,
     write,
 )
+from tests.lines import fix_result
 
 pytestmark = [needs_git, needs_programs]
 CHANGE = ".", "--no-cluster", "--base-ref", "HEAD"
@@ -107,7 +108,7 @@ def test_one_invalid_value_of_a_chart_is_one_problem_whose_fix_changes_that_valu
 
     (fix,) = problem["fixes"]
     assert len(problem["objects"]) == 3
-    assert fix["result"] == "the change is then OK (simulated)"
+    assert fix_result(fix) == "the change is then OK (simulated)"
     assert texts_of(fix, "In git") == ["change app/values.yaml:1"]
     assert patched(*CHANGE) == ["app/values.yaml", "-owner: The Growers", "+owner: growers"]
 

@@ -117,7 +117,9 @@ def test_only_a_missing_path_gets_the_fix_to_restore_it(rest, lacks_path):
 
     (finding,) = report(*ALL)["findings"]
 
-    assert finding["remedy"].startswith("Restore that path") is lacks_path
+    assert (
+        any(fix["action"].startswith("Restore that path") for fix in finding["fixes"]) is lacks_path
+    )
 
 
 def test_the_copies_of_other_projects_are_checked_only_if_named_or_included():

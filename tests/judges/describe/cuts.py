@@ -10,6 +10,7 @@ from random import Random
 from typing import Final, NamedTuple
 
 from tests.judges.describe.compare import WRONG, Raw, Result, answer, verdict
+from tests.lines import row_lines
 
 _BETWEEN: Final = ("\n", "\n\n", "\n...\n", "\n```\nand then\n```\n")
 _NO_NAME: Final = re.compile(
@@ -117,12 +118,12 @@ class Judge:
         if (found := verdict(whole, alone))[0] == WRONG:
             yield f"another cause, {found[1]}: {explanation['message']}"
         block = next((lines for lines in self._objects if lines[0][1:] == ("Pod", key)), [])
-        for sentence in diagnosis["story"] if diagnosis["code"].endswith("-not-read") else ():
+        for sentence in row_lines(diagnosis) if diagnosis["code"].endswith("-not-read") else ():
             if _misstates_selector(sentence, pod["spec"].get("nodeSelector") or {}):
                 yield f"another field: {sentence}"
             elif _REQUESTS.match(sentence):
                 full = answer(["why"], "\n".join(line.text for line in block)).report
-                story = [x for each in full["explanations"] for x in each["diagnosis"]["story"]]
+                story = [x for each in full["explanations"] for x in row_lines(each["diagnosis"])]
                 told = list(filter(_REQUESTS.match, story))
                 yield from [f"another field: {sentence}"] if told and sentence not in told else []
 
@@ -193,7 +194,7 @@ def _texts(value: object, name: str = "", *, with_all: bool = False) -> Iterator
         yield value
 
 
-_TOLD: Final = ("message", "story", "outlook", "sentences", "command", "confirm", "notes")
+_TOLD: Final = ("message", "text", "lines", "outlook", "action", "command", "confirm", "notes")
 
 
 def _misstates_selector(sentence: str, selector: dict[str, str]) -> bool:

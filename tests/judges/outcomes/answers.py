@@ -42,7 +42,7 @@ class Answer(NamedTuple):
     def promise(self) -> Raw:
         """The fix, with the words of the screen. Waiting is a fix without steps, as is no fix."""
         report, fix = self.report, next(iter(numbered_fixes(self.report)[self.place :]), None)
-        if fix and fix["approach"] != "wait":
+        if fix and fix["remedyKind"] != "wait":
             rows = self.shown.rows
             said = [rows[label] for label in rows.keys() - {"Run", "Check"}]
             return fix | {"sentences": [self.shown.action, *said]}

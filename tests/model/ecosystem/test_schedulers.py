@@ -6,6 +6,7 @@ import pytest
 
 from kschedx.cli.main import run
 from tests.diagnosis.cards import parts_of
+from tests.lines import row_lines
 from tests.model.ecosystem.clouds import Asker, full_node, pending, pod_spec
 
 GKE = "gke.io/optimize-utilization-scheduler"
@@ -73,7 +74,7 @@ def test_the_reason_of_an_extender_is_quoted(asker: Asker) -> None:
 
     found = asker.why([*ON_GKE, pending(pod_spec("1", schedulerName="stork"), message)])
 
-    assert f'Reported: "{reason}"' in found["diagnosis"]["story"]
+    assert f'Reported: "{reason}"' in row_lines(found["diagnosis"])
     assert found["agreement"]["status"] == "not-comparable"
 
 
@@ -90,7 +91,7 @@ def test_message_and_queue_of_a_third_party_scheduler_are_quoted(asker: Asker) -
     found = asker.why([*ON_GKE, pod])
 
     assert found["message"].endswith("it waits in queue root.ml of its scheduler yunikorn.")
-    assert 'Reported: "no quota"' in found["diagnosis"]["story"]
+    assert 'Reported: "no quota"' in row_lines(found["diagnosis"])
     assert "Unsure" in [row["label"] for row in found["diagnosis"]["rows"]]
 
 

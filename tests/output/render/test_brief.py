@@ -35,6 +35,8 @@ OTHERS: Final = (
     QUESTIONS["reports/class-missing-and-pod-too-large"],
     QUESTIONS["reports/rollout-of-two-workloads"],
     QUESTIONS["reports/volcano-waits-for-terminating-pods"],
+    ("simulate-upgrade", "--all", "-A", "-f", "example:upgrade"),
+    ("simulate-failure", "worker-1", "-f", "example:pending"),
 )
 
 

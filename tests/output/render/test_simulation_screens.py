@@ -19,6 +19,7 @@ from tests.conformance.drains import maintenance_of
 from tests.conformance.rollouts import records_in, rollout_of
 from tests.form import form_faults, too_wide
 from tests.harms import contradictions
+from tests.lines import story_lines
 from tests.replay.simulate.clusters import choice, cluster, deployment, node, pod, stateful_set
 from tests.screens import Screen, flat
 
@@ -65,7 +66,7 @@ def test_answer_for_a_recorded_rollout_keeps_the_form(record: Mapping[str, Any])
     report = rollout_report(record)
 
     _assert_form(lambda style: render_upgrade(report, style))
-    assert report.story or report.outcome == "completes"
+    assert story_lines(report) or report.outcome == "completes"
     assert contradictions(report_to_dict(report), render_upgrade(report, Style())) == []
     assert _names_victims(render_upgrade(report, Style())) == bool(report.worst.evicted)
 
@@ -80,7 +81,7 @@ def test_answer_for_a_recorded_drain_keeps_the_form(record: Mapping[str, Any]) -
     report = drain_report(record)
 
     _assert_form(lambda style: render_drain(report, style))
-    assert report.story
+    assert story_lines(report)
     assert contradictions(report_to_dict(report), render_drain(report, Style())) == []
     assert _names_victims(render_drain(report, Style())) == bool(report.worst.preempted)
 

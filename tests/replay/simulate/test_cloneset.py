@@ -18,6 +18,7 @@ from kschedx.changes.scenarios.rollout.change import with_image, with_replicas, 
 from kschedx.model.api.storage import PersistentVolumeClaim
 from kschedx.model.api.workloads.kruise import REPLACES_EARLY_LABEL
 from kschedx.replay.simulate.controllers.cloneset import CountedPod, count_updates, plan_sync
+from tests.lines import story_lines, warning_lines
 from tests.replay.simulate.clusters import (
     choice,
     cluster,
@@ -325,7 +326,7 @@ def test_pod_that_waits_for_a_hook_holds_the_rollout(objects, hook, state, updat
 
     assert (report.outcome, report.worst.updated) == ("held", updated)
     assert report.cause == f"{objects[3]['metadata']['name']} waits for its {hook} hook"
-    assert report.story[0].endswith(f"once the {hook} hook has passed.")
+    assert story_lines(report)[0].endswith(f"once the {hook} hook has passed.")
     assert f"the controller that handles the {hook} hook" in report.fixes[0].sentences[0]
 
 
@@ -353,7 +354,7 @@ def test_waiting_hook_does_not_hide_a_deadlock():
     report = upgrade(held, "web", requests=[("", {"cpu": "5"})])
 
     assert (report.outcome, deleted(report.worst)) == ("deadlock", ["web-x0k7q"])
-    assert any("although web-x0k7q is waiting for preDelete" in w for w in report.warnings)
+    assert any("although web-x0k7q is waiting for preDelete" in w for w in warning_lines(report))
 
 
 @pytest.mark.parametrize(("early", "updated"), [("true", 3), ("false", 2)])
@@ -381,7 +382,7 @@ def test_partition_above_the_old_pods_states_the_gate_for_rollbacks(replicas, pa
     report = simulate_upgrade(held, [workload(held, "web")], choice(), options())
 
     assert (report.outcome, deleted(report.worst)) == ("held", [])
-    assert any("(CloneSetPartitionRollback is off)" in each for each in report.warnings)
+    assert any("(CloneSetPartitionRollback is off)" in each for each in warning_lines(report))
 
 
 @pytest.mark.parametrize("partition", ["90%", 2])
@@ -389,7 +390,7 @@ def test_pod_in_preparing_update_states_the_gate_that_would_count_it_as_new(part
     objects = clone_set(*THREE, workload_spec={"replicas": 4}, type=IN_PLACE, partition=partition)
     report = upgrade(cluster(NODES, hooked(objects, "inPlaceUpdate", "PreparingUpdate")), "web")
 
-    assert any("(PreparingUpdateAsUpdate is off)" in each for each in report.warnings)
+    assert any("(PreparingUpdateAsUpdate is off)" in each for each in warning_lines(report))
 
 
 def claims(world):

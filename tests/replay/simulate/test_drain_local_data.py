@@ -2,6 +2,7 @@
 
 import pytest
 
+from tests.lines import warning_lines
 from tests.replay.simulate import operators
 from tests.replay.simulate.clusters import Raw, budget, deployment, stateful_set
 from tests.replay.simulate.drains import HOST, Parts, answer, pool, with_volumes
@@ -37,7 +38,7 @@ def test_only_an_operators_own_scratch_space_is_not_lost_data(
         got = answer([pool("aaa"), items], "simulate-drain n1 --delete-emptydir-data")
         assert got.outcome == "completes"
         assert "emptyDir data" not in got.text  # the flag accepts it, so only --details says it
-        return "emptyDir data" in " ".join(got.report["warnings"])
+        return "emptyDir data" in " ".join(warning_lines(got.report))
 
     assert (is_lost(scratch), is_lost(data)) == (False, True)
 
@@ -52,7 +53,7 @@ def test_empty_dir_that_only_the_pods_have_is_not_lost_data(is_injected: bool) -
 
     got = answer([pool("aaa"), items], "simulate-drain n1 --delete-emptydir-data")
 
-    assert ("emptyDir data" in " ".join(got.report["warnings"])) != is_injected
+    assert ("emptyDir data" in " ".join(warning_lines(got.report))) != is_injected
 
 
 def brokers(*nodes: str) -> Parts:

@@ -5,6 +5,7 @@ import pytest
 from kschedx.answers.nodes.drain import DrainPlan, simulate_drain
 from kschedx.output.render.text.fixes import render_fix
 from tests.changes.detection.failing_clusters import ClusterFile, karpenter_in_zone_a
+from tests.lines import fix_sentences
 from tests.replay.autoscalers.node_pools import node_pool
 from tests.replay.simulate.clusters import budget, choice, cluster, deployment, pod, stateful_set
 from tests.replay.simulate.drains import HOST, ZONE, answer, pool, with_volumes
@@ -157,7 +158,7 @@ def test_budget_behind_a_missing_option_is_named():
     assert "PodDisruptionBudget default/web" in got.screen.verdict
     assert got.has("Then", "--delete-emptydir-data", "Deployment default/cache")
     assert got.report["blockingBudgets"] == ["default/web"]
-    assert " ".join(got.report["fixes"][0]["sentences"]).count("emptyDir data") == 1
+    assert " ".join(fix_sentences(got.report["fixes"][0])).count("emptyDir data") == 1
     assert got.screen.fixes[1].action.startswith("Or")
     assert "Lasts" not in got.screen.fixes[1].rows
 

@@ -7,6 +7,7 @@ import pytest
 from benchmarks.clusters.devices import slice_of
 from benchmarks.clusters.objects import manifest, node, pod_spec, stored, workload, write_list
 from kschedx.cli.main import run
+from tests.lines import fix_sentences
 
 GPU = "example.com/gpu"
 EIGHT_GPUS = {
@@ -62,6 +63,6 @@ def test_a_new_node_has_the_devices_of_the_node_that_it_copies(source, tmp_path,
     run(["check", str(manifests), "-f", str(path), *OPTIONS])
 
     (finding,) = json.loads(capsys.readouterr().out)["findings"]
-    assert finding["fixes"][0]["sentences"][0].startswith("Add a node like ")
+    assert fix_sentences(finding["fixes"][0])[0].startswith("Add a node like ")
     assert finding["fixes"][0]["placedCount"] == 2
     assert finding["field"]["path"].endswith(GPU)

@@ -16,6 +16,7 @@ from kschedx.model.cluster.workloads.revisions import with_restart
 from kschedx.model.ecosystem.pod_replacement import GUARDS_ANNOTATION, REPLACEMENTS, Guard
 from kschedx.replay.simulate.controllers.ordered import max_pods_to_add
 from kschedx.replay.simulate.named_pods import derive_operator_workloads
+from tests.lines import warning_lines
 from tests.replay.simulate.clusters import choice, cluster, node, options, pod, rolled
 from tests.replay.simulate.operators import (
     ECK,
@@ -182,7 +183,7 @@ def test_eck_deletes_first(name):
 @pytest.mark.parametrize("arguments", ECK_UNSEEN)
 def test_eck_answer_assumes_what_only_elasticsearch_knows(arguments):
     report = continued(search(*arguments))
-    assert any("health and shards allow each restart" in each for each in report.warnings)
+    assert any("health and shards allow each restart" in each for each in warning_lines(report))
 
 
 @pytest.mark.parametrize(
@@ -224,14 +225,14 @@ def test_held_answer_names_the_end_of_the_wait_and_a_next_step():
 def test_list_does_not_assume_that_a_red_cluster_stays_healthy(states, health, others, assumed):
     report = simulate_all(cluster(search(masters(states), 1, health), others), choice(), options())
 
-    assert report.warnings == tuple(f"Unsure: assumes that {each}." for each in assumed)
+    assert warning_lines(report) == [f"Unsure: assumes that {each}." for each in assumed]
 
 
 def test_bad_health_does_not_hide_a_deadlock():
     snapshot = cluster(search(masters("nnn"), 1, "yellow"))
     report = upgrade(snapshot, "x", requests=[("", {"cpu": "100"})])
     assert report.outcome == "deadlock"
-    assert any("the application recovers from yellow health" in w for w in report.warnings)
+    assert any("the application recovers from yellow health" in w for w in warning_lines(report))
 
 
 def test_full_restart_for_a_new_version_does_not_wait_for_health():
@@ -376,7 +377,7 @@ def test_supervised_primary_holds_the_rollout():
     )
     report = upgrade(cluster(BIG, cloudnative_pg("x", "1", *THREE), supervised), "cluster/x")
     assert (report.outcome, deleted(report.worst)) == ("held", ["x-3", "x-2"])
-    assert not any("was not read" in warning for warning in report.warnings)
+    assert not any("was not read" in warning for warning in warning_lines(report))
 
 
 def test_cloudnative_pg_replaces_no_pod_for_a_priority_class():

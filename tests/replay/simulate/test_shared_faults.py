@@ -5,6 +5,7 @@ import json
 
 import pytest
 
+from tests.lines import harmed_effects, warning_lines
 from tests.model.cluster.mutations.meshes import (
     HOOK,
     MESHED,
@@ -119,9 +120,9 @@ def test_drain_takes_the_webhook_down(spec, own_namespace, expected, losing, tmp
     report = json.loads(answer(tmp_path, "simulate-drain", objects, "-o", "json").out)
 
     assert report["outcome"] == expected
-    assert [each["workload"]["name"] for each in report["harmed"]] == losing
+    assert [each["workload"]["name"] for each in harmed_effects(report)] == losing
     when = "from then on" if losing else "until it is back"
-    assert f"{HOOK} would be refused {when}" in " ".join(report["warnings"])
+    assert f"{HOOK} would be refused {when}" in " ".join(warning_lines(report))
 
 
 @pytest.mark.parametrize("own_namespace", [{}, MESHED])
@@ -138,7 +139,7 @@ def test_one_webhook_that_refuses_two_workloads_gets_each_fix_once(tmp_path):
 
     report = json.loads(answer(tmp_path, "simulate-drain", objects, "-o", "json").out)
 
-    assert len(report["harmed"]) == 2
+    assert len(harmed_effects(report)) == 2
     assert [fix["action"] for fix in report["fixes"]] == [
         "Repair that webhook",
         "Set its failurePolicy to Ignore until it answers again",

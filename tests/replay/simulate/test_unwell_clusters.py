@@ -15,6 +15,7 @@ from kschedx.model.api.karpenter import READY_CONDITIONS
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.output.reports.drain import DrainReport
 from kschedx.output.reports.upgrade import RolloutReport
+from tests.lines import story_lines, warning_lines
 from tests.replay.simulate.clusters import (
     TIMING,
     Raw,
@@ -78,7 +79,7 @@ def drain(snapshot: Snapshot, *names: str) -> DrainReport:
 
 
 def text(report: RolloutReport | DrainReport) -> str:
-    return " ".join((report.message, *report.story, *report.warnings))
+    return " ".join((report.message, *story_lines(report), *warning_lines(report)))
 
 
 # Pods that are not Ready
@@ -164,7 +165,7 @@ def test_deployment_does_not_wait_for_a_replaced_pod_on_a_dead_node() -> None:
 
     report = upgrade(now(NODES[:2], not_ready_node("n3", "Unknown"), web))
 
-    assert (report.outcome, report.warnings) == ("completes", ())
+    assert (report.outcome, warning_lines(report)) == ("completes", [])
 
 
 @pytest.mark.parametrize(
@@ -278,7 +279,7 @@ def test_unrelated_pods_are_not_named(kind: str) -> None:
     reports = upgrade(snapshot), drain(snapshot, "n2"), simulate_all(snapshot, choice(), options())
 
     for report in reports:
-        said = " ".join((*report.story, *report.warnings, *report.assumptions))
+        said = " ".join((*story_lines(report), *warning_lines(report), *report.assumptions))
         assert "default/term" not in said
         assert "default/crash" not in said
 

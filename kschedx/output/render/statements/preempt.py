@@ -51,13 +51,13 @@ def preemption_statements(report: PreemptReport) -> Iterator[BriefStatement]:
         if row.label is Label.PREEMPTION and has_victims:
             yield row_statement("victim", row, _victims_proof(report))
         else:
-            yield row_statement("story", row, "/story")
+            yield row_statement("story", row, "/rows")
     yield from outlook_statements("story", card, "/outlook")
     yield from fix_statements(card.what_to_do, "/fixes")
 
     # The diagnosis must be stated even if no visible row has it.
     if report.diagnosis:
-        yield as_fallback(BriefStatement("story", report.diagnosis, "/story"))
+        yield as_fallback(BriefStatement("story", report.diagnosis, "/rows"))
 
     # For a job that waits for Kueue, the victims are whole workloads.
     for index, (priority, name, queue) in enumerate(report.evicted_workloads):

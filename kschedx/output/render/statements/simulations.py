@@ -41,13 +41,13 @@ _MAX_RISKS: Final = 8
 def rollout_list_statements(report: RolloutList) -> Iterator[BriefStatement]:
     """Yield the statements for a list of rollouts, with one for each workload's outcome."""
     card = rollout_list_card(report)
-    yield from (row_statement("note", row, "/warnings") for row in visible_rows(card.rows))
+    yield from (row_statement("note", row, "/rows") for row in visible_rows(card.rows))
     yield from effect_statements(report.effects, serious=True)
     for index, rollout in enumerate(report.rollouts):
         text = ": ".join(filter(None, (str(rollout.workload), rollout.message)))
         yield BriefStatement(rollout.outcome, text, f"/rollouts/{index}")
-        yield from (row_statement("note", row, "/warnings") for row in rollout.rows)
-    yield from outlook_statements("note", card, "/story")
+        yield from (row_statement("note", row, f"/rollouts/{index}/rows") for row in rollout.rows)
+    yield from outlook_statements("note", card, "/rollouts")
     yield from _detail_warning_statements(card.rows)
     yield BriefStatement("note", report.footer, "/rollouts")
 
@@ -119,7 +119,7 @@ def _card_statements(
     """
     for row in visible_rows(card.rows):
         if is_warning(row):
-            yield row_statement("note", row, "/warnings")
+            yield row_statement("note", row, "/rows")
         else:
             yield row_statement(outcome, row, proof)
     yield from effect_statements(effects, serious=True)
@@ -138,4 +138,4 @@ def _detail_warning_statements(rows: Iterable[Row]) -> Iterator[BriefStatement]:
         if row.is_detail and is_warning(row):
             # A Harm row is a detail only if the verdict or another row already names the harm.
             is_repetition = row.label is Label.HARM
-            yield replace(row_statement("note", row, "/warnings"), is_fallback=is_repetition)
+            yield replace(row_statement("note", row, "/rows"), is_fallback=is_repetition)

@@ -13,6 +13,7 @@ import yaml
 
 from kschedx.model.api.json_patch import patched_document
 from tests.input.repository.trees import commit, git, write
+from tests.lines import fix_result
 from tests.questions import ask, check_without_fixes
 
 THEN_OK = "the change is then OK"
@@ -46,7 +47,7 @@ def is_in_words(fix):
 def assert_mended(fix, before, after):
     """Assert that the change is OK, or that the fix admits a milder risk that no value avoids."""
     assert fix["replayed"]
-    if THEN_OK in fix["result"]:
+    if THEN_OK in fix_result(fix):
         assert after["verdict"] == "ok", after
         return
     text = " ".join(row["text"] for row in fix["rows"])

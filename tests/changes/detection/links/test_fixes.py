@@ -17,6 +17,7 @@ from tests.changes.detection.links.app import (
     variable,
 )
 from tests.input.repository.trees import commit, git, needs_programs, write
+from tests.lines import fix_result
 from tests.questions import ask
 
 MOVED = PORT, READY, LIVE
@@ -64,7 +65,7 @@ def test_a_service_outside_the_change_is_patched_first(command, tmp_path):
     (step,) = fix["steps"]
     assert fix["action"].startswith("First set targetPort to http")
     assert step["command"].startswith(PATCH)
-    assert "the change is then OK" in fix["result"]
+    assert "the change is then OK" in fix_result(fix)
 
 
 @pytest.mark.parametrize("command", ["try", "check"])
@@ -77,7 +78,7 @@ def test_a_port_without_a_name_is_followed_afterwards_and_the_harm_is_named(comm
         "until you have made your change",
         True,
     )
-    assert "OK" not in fix["result"]
+    assert "OK" not in fix_result(fix)
     assert any("during the rollout" in text for text in shown(fix, "Harm"))
 
 
