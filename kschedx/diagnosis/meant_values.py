@@ -9,9 +9,10 @@ import re
 from collections.abc import Iterable, Iterator
 from typing import Any, Self
 
+from kschedx.base.nested_values import escape_key
 from kschedx.base.record import Record, replace
 from kschedx.base.similar import likely_intended_name
-from kschedx.model.api.json_patch import Operation, apply_patch, as_document, escape_key
+from kschedx.model.api.json_patch import Operation, apply_patch, as_document
 from kschedx.model.api.node import Taint
 from kschedx.model.api.pod import Pod, PodSpec
 from kschedx.model.api.selectors import NodeSelectorRequirement

@@ -7,17 +7,13 @@ nodeSelector and of the required node affinity. A *part* of a resource describes
 pods, such as a node set of Elasticsearch.
 """
 
+from kschedx.base.nested_values import split_path, with_field
 from kschedx.base.record import Record, replace
 from kschedx.model.api.convert import convert
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.pod_fields import RuleKind
 from kschedx.model.cluster.operated.places import ResourcePart, places_of
-from kschedx.model.cluster.operated.pod_sets import (
-    NODE_TERMS,
-    pod_set,
-    with_value,
-    zone_requirement,
-)
+from kschedx.model.cluster.operated.pod_sets import NODE_TERMS, pod_set, zone_requirement
 from kschedx.model.cluster.workloads.operators import (
     OperatorResource,
     operator_of_pod,
@@ -33,7 +29,7 @@ from kschedx.model.cluster.workloads.template_differences import (
 from kschedx.model.ecosystem.operator_pods import COMPARED_PODS, OWN_SELECTORS, POD_RULES
 from kschedx.model.ecosystem.owner_kind import NODE_AFFINITY, POD_SPEC, SELECTOR
 from kschedx.model.ecosystem.pod_rules import PodRules
-from kschedx.model.snapshot.custom_resources import CustomResource, split_path
+from kschedx.model.snapshot.custom_resources import CustomResource
 from kschedx.model.snapshot.snapshot import Snapshot
 
 
@@ -118,7 +114,7 @@ def _zone_rule_paths(
 
 def _node_rules_for(setting: str, value: object) -> list[PlacementRule]:
     """Return the node rules of a pod whose spec has only `value`, at the path `setting`."""
-    return node_rules(convert(with_value({}, f"spec.{setting}", value), Pod))
+    return node_rules(convert(with_field({}, f"spec.{setting}", value or None), Pod))
 
 
 def with_custom_resource_differences(

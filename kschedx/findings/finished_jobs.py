@@ -7,10 +7,10 @@ the base can show that: the version of the manifests that was applied last (--ba
 
 from typing import Final
 
+from kschedx.base.nested_values import value_at
 from kschedx.input.files.manifests import Manifests
 from kschedx.model.api.workloads.job import Job
 from kschedx.model.cluster.wording.references import ObjectName
-from kschedx.model.snapshot.custom_resources import value_at
 
 MAX_SECONDS_UNTIL_GONE: Final = 600
 """A Job that is kept no longer than this is taken to be gone before the next change is deployed."""

@@ -8,6 +8,7 @@ from collections import Counter
 from collections.abc import Iterator
 from typing import Final
 
+from kschedx.base.nested_values import ABSENT, text_at, value_at
 from kschedx.base.record import replace
 from kschedx.base.words import printable
 from kschedx.changes.detection.detectors.refused import risk_of_refusal
@@ -19,10 +20,9 @@ from kschedx.input.files.field_positions import ManifestText
 from kschedx.input.files.gitops_objects import GitOpsObject
 from kschedx.input.files.manifests import Manifests
 from kschedx.input.repository.builds import as_json
-from kschedx.input.repository.plain_values import ABSENT, format_scalar, value_in
+from kschedx.input.repository.plain_values import format_scalar
 from kschedx.model.api.validation import format_path
 from kschedx.model.cluster.wording.references import ObjectName
-from kschedx.model.ecosystem.custom_resources import text_at
 from kschedx.model.snapshot.field_path import ManifestField
 from kschedx.replay.apiserver.validation.gitops_validation import (
     Consequence,
@@ -112,7 +112,7 @@ def _of_generated(
     """Yield the further faults of a set's Applications, each with the Application's name."""
     reported = {fault.violation.segments for fault in own_faults}
     names = Counter[str]()
-    uses_go_template = value_in(item.value, ("spec", "goTemplate")) is True
+    uses_go_template = value_at(item.value, ("spec", "goTemplate"), ABSENT) is True
     for application in item.generated_applications:
         name = printable(text_at(application, "metadata.name"))
         names[name] += 1
@@ -175,11 +175,13 @@ def _field_at_fault(
     """
     segments = fault.violation.segments
     # An item of a list has no key of its own to point at.
-    while segments and (value_in(item.value, segments) is ABSENT or isinstance(segments[-1], int)):
+    while segments and (
+        value_at(item.value, segments, ABSENT) is ABSENT or isinstance(segments[-1], int)
+    ):
         segments = segments[:-1]
     if not segments:
         return None
-    value = value_in(item.value, segments)
+    value = value_at(item.value, segments, ABSENT)
     # The value of a misplaced field, or of a variable or parameter, may be a secret.
     is_unknown = fault.consequence is Consequence.UNKNOWN_FIELD
     hides_value = is_unknown or not {"substitute", "helm", "plugin"}.isdisjoint(segments)

@@ -5,7 +5,7 @@ import json
 
 import pytest
 
-from kschedx.model.snapshot.custom_resources import value_at
+from kschedx.base.nested_values import value_at
 from tests.findings.resources import NEW, NODES, postgres
 from tests.replay.simulate import operators
 from tests.replay.simulate.custom_workloads import leader_worker_set

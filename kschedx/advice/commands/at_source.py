@@ -19,6 +19,7 @@ from kschedx.advice.edits.manual import ManualStep
 from kschedx.advice.edits.priority import RaisePriority
 from kschedx.advice.kubectl.diffs import Diff, diff_of, source_row
 from kschedx.advice.kubectl.scalers import lower_maximum_rows, scaler_edit
+from kschedx.base.nested_values import with_field
 from kschedx.base.record import Record, replace
 from kschedx.diagnosis.resource_rules import stated_rules
 from kschedx.model.api.json_patch import apply_patch, as_document, patched_document
@@ -28,7 +29,7 @@ from kschedx.model.api.pod import Pod
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.api.workloads.statefulset import StatefulSet
 from kschedx.model.api.workloads.workload import Workload
-from kschedx.model.cluster.operated.pod_sets import REQUIRED, with_value
+from kschedx.model.cluster.operated.pod_sets import REQUIRED
 from kschedx.model.cluster.wording.command_line import (
     NO_COMMAND,
     CommandLine,
@@ -465,7 +466,7 @@ def _resource_change(
     elif isinstance(edit, ManualStep) and edit.prefers_anti_affinity:
         # A manual step has no pod after it, so describe the removal of a required term.
         settings = [ANTI_AFFINITY]
-        before = with_value({}, f"{ANTI_AFFINITY}.{REQUIRED}", [{}])
+        before = with_field({}, f"{ANTI_AFFINITY}.{REQUIRED}", [{}])
 
     field_names, notes = fields.describe(settings, before, after)
     if diff is not None:

@@ -18,8 +18,16 @@ from typing import Any
 from kschedx.advice.edits.edit import Edit, PodEdit
 from kschedx.advice.edits.manual import ManualStep
 from kschedx.advice.kubectl.diffs import changed_keys
+from kschedx.base.nested_values import (
+    ABSENT,
+    pointer_to,
+    split_pointer,
+    value_at,
+    with_field,
+    with_value_at,
+)
 from kschedx.base.record import Record, replace
-from kschedx.model.api.json_patch import Operation, as_document, diff_documents
+from kschedx.model.api.json_patch import Operation, as_document, diff_documents, merge_patch_between
 from kschedx.model.api.meta import ObjectMeta
 from kschedx.model.api.pod import Pod
 from kschedx.model.cluster.operated.additions import overriding_fields
@@ -29,7 +37,6 @@ from kschedx.model.cluster.operated.pod_sets import (
     PodSet,
     pod_set,
     with_node_requirement,
-    with_value,
     zone_requirement,
 )
 from kschedx.model.cluster.operated.run_pods import STAGES_BY_KIND, RunStage
@@ -53,7 +60,7 @@ from kschedx.model.ecosystem.owner_kind import (
 )
 from kschedx.model.ecosystem.pod_replacement import REPLACEMENTS, UNKNOWN_OPERATOR
 from kschedx.model.ecosystem.pod_rules import PodRules
-from kschedx.model.snapshot.custom_resources import TYPES, CustomResource, key_of_items, value_at
+from kschedx.model.snapshot.custom_resources import TYPES, CustomResource, key_of_items
 from kschedx.model.snapshot.field_path import FieldPath, Where
 from kschedx.model.snapshot.snapshot import Snapshot
 
@@ -258,7 +265,7 @@ def _outline_of_resource(operated: OperatorResource, pod: Pod) -> CustomResource
         name_key = key_of_items(part)
         name = part_name_of(operated, pod, field)
         if name or not name_key:  # without a `name_key`, the set is a field, and not a list item
-            spec = with_value(spec, field, [{name_key: name}] if name_key else {field: None})
+            spec = with_field(spec, field, [{name_key: name}] if name_key else {field: None})
     return TYPES[kind_key](
         metadata=ObjectMeta(name=operated.name, namespace=pod.namespace), spec=spec
     )
@@ -299,10 +306,10 @@ def resource_patch(
     if not patch:
         return None
     identity = resource.group, resource.kind, resource.namespace, resource.name
-    paths = [operation["path"].split("/")[1:] for operation in patch]
+    paths = [split_pointer(operation["path"]) for operation in patch]
     # A merge patch is easier to read, but can only replace a list as a whole.
     if not any(_leads_through_list(before, path) for path in paths):
-        return ResourcePatch(*identity, _merge_patch(before, editor.document))
+        return ResourcePatch(*identity, merge_patch_between(before, editor.document))
     tests = {test["path"]: test for path in paths for test in _item_tests(before, path)}
     return ResourcePatch(*identity, (*tests.values(), *patch))
 
@@ -409,14 +416,7 @@ class _Editor:
 
     def _set(self, path: str, value: Any) -> None:
         """Set the field at a dotted path, and create its parents. None removes the field."""
-        *steps, last = path.split(".")
-        parent: Any = self.document
-        for step in steps:
-            parent = parent[int(step)] if isinstance(parent, list) else parent.setdefault(step, {})
-        if value is None:
-            parent.pop(last, None)
-        else:
-            parent[last] = value
+        self.document = with_value_at(self.document, path, ABSENT if value is None else value)
 
     def _ensure_pod_spec_path(self) -> str:
         """Return the path of the embedded pod spec, which is created if the resource has none."""
@@ -573,22 +573,15 @@ def _parents(value: Any, steps: Sequence[str]) -> Iterator[tuple[int, Any]]:
     """Yield each object or list on the way to a field, with its depth."""
     for depth, step in enumerate(steps):
         yield depth, value
-        value = value_at(value, step)
+        value = value_at(value, (step,))
 
 
 def _item_tests(document: Any, steps: Sequence[str]) -> Iterator[Operation]:
     """Yield a test of each list item on a path, so that the patch fails if the item has moved."""
     for depth, parent in _parents(document, steps):
         item = value_at(parent, steps[depth]) if isinstance(parent, list) else None
-        path = "/".join(("", *steps[: depth + 1]))
+        path = pointer_to(steps[: depth + 1])
         # These fields identify a container or a set, a toleration, and a topology rule.
         keys = (key for key in ("name", "key", "topologyKey") if value_at(item, key))
         if key := next(keys, ""):
             yield {"op": "test", "path": f"{path}/{key}", "value": value_at(item, key)}
-
-
-def _merge_patch(before: Any, after: Any) -> Any:
-    """Return the JSON merge patch (RFC 7386) that turns `before` into `after`."""
-    if not (isinstance(before, dict) and isinstance(after, dict)):
-        return after
-    return {k: _merge_patch(before.get(k), after.get(k)) for k in changed_keys(before, after)}

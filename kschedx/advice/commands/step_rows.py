@@ -20,6 +20,7 @@ from kschedx.advice.kubectl.admission import unchecked_security_level
 from kschedx.advice.kubectl.as_written import ObjectChange
 from kschedx.advice.kubectl.diffs import Diff, field_diff, object_diff
 from kschedx.advice.kubectl.recreation import find_recreatable
+from kschedx.base.nested_values import split_pointer, with_value_at
 from kschedx.base.record import replace
 from kschedx.base.words import inflect
 from kschedx.model.api.json_patch import Operation, as_document, patched_document
@@ -170,8 +171,7 @@ def _diff_of_patches(
         # fields that lead to it. No manifest has `priority`, which is computed from the class.
         source = find_recreatable(target, scope.pod, snapshot) or scope.pod
         before = as_document(replace(manifest_pod_spec(source), priority=None))
-        for field in reversed(POD_SPEC_PATHS[target.kind].split("/")[1:]):
-            before = {field: before}
+        before = with_value_at({}, split_pointer(POD_SPEC_PATHS[target.kind]), before)
     if item is not None and patched_document(before, patch) is None:
         # The patch needs a field that kschedx does not read, so take the object as it was given.
         before = snapshot.original_document(item) or _with_parents(before, patch)

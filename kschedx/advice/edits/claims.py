@@ -18,11 +18,12 @@ from kschedx.advice.kubectl.recreation import (
     renew_claim_command,
 )
 from kschedx.advice.remedy_kinds import RemedyKind
+from kschedx.base.nested_values import escape_key
 from kschedx.base.record import Record, replace
 from kschedx.base.similar import likely_intended_name
 from kschedx.base.words import inflect, join_few_names, noun_and_names
 from kschedx.diagnosis.forecasts.deletions import volumes_deleted_with, with_empty_claims
-from kschedx.model.api.json_patch import Operation, apply_patch, escape_key
+from kschedx.model.api.json_patch import Operation, apply_patch
 from kschedx.model.api.meta import ObjectMeta
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.quantity import Quantity

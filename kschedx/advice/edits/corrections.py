@@ -14,6 +14,7 @@ from typing import Any, ClassVar, Self
 from kschedx.advice.edits.edit import NODE_OWNER, Cost, Edit, FixScope, PodEdit, Step
 from kschedx.advice.kubectl.diffs import Diff, field_diff
 from kschedx.advice.remedy_kinds import RemedyKind
+from kschedx.base.nested_values import value_at
 from kschedx.base.record import replace
 from kschedx.base.words import join_few_names
 from kschedx.diagnosis.meant_values import MeantLabel, MeantTaint, MeantValue
@@ -29,7 +30,6 @@ from kschedx.model.cluster.wording.command_line import (
 from kschedx.model.cluster.wording.printed_commands import kubectl, replace_command
 from kschedx.model.cluster.workloads.ownership import template_owner
 from kschedx.model.snapshot.admission.unread_fields import with_start_in_template
-from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.model.snapshot.kinds import POD_SPEC_PATHS
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.rows.row import Label, Row

@@ -14,8 +14,8 @@ from typing import ClassVar, Final, Self, cast
 
 from kschedx.advice.edits.edit import Cost, Edit, FixScope, Step
 from kschedx.advice.edits.workloads import WorkloadEdit
-from kschedx.advice.kubectl.diffs import object_with_path
 from kschedx.advice.remedy_kinds import RemedyKind
+from kschedx.base.nested_values import with_value_at
 from kschedx.base.record import replace
 from kschedx.base.words import inflect, join_few_names, join_names, noun_and_names
 from kschedx.model.api.json_patch import json_patch
@@ -344,7 +344,7 @@ class SetOperatorField(Edit):
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
         target = self.target
-        change = object_with_path(f"spec.{self.path}", self.value)
+        change = with_value_at({}, f"spec.{self.path}", self.value)
         patch = ResourcePatch(self.group, target.kind, target.namespace, target.name, change)
         step = Step(self.code, self.message, target, prerequisite=cordon(self.nodes, cluster))
         if not self._is_compared:

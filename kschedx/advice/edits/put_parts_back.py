@@ -11,6 +11,7 @@ from kschedx.advice.edits.edit import FixScope, PodEdit, Step
 from kschedx.advice.kubectl.diffs import diff_of
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.lazy_regex import lazy_compile
+from kschedx.base.nested_values import value_at
 from kschedx.base.record import replace
 from kschedx.diagnosis.history.template_words import describe_undoing
 from kschedx.diagnosis.obstacles.obstacle import PodObstacle
@@ -27,7 +28,6 @@ from kschedx.model.snapshot.admission.unread_fields import (
     with_start_in_template,
     with_unread_fields_of,
 )
-from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.rows.row import Row
 

@@ -15,6 +15,7 @@ from kschedx.advice.edits.manual import ManualStep
 from kschedx.advice.edits.workloads import ScaleDown
 from kschedx.advice.kubectl.diffs import diff_of, source_row
 from kschedx.advice.remedy_kinds import RemedyKind
+from kschedx.base.nested_values import split_pointer
 from kschedx.base.record import replace
 from kschedx.base.words import capitalized, format_count
 from kschedx.model.api.json_patch import Operation, as_document, diff_documents
@@ -206,7 +207,7 @@ def _diff_rows(name: str, now: PodTemplate, before: PodTemplate) -> Iterator[Row
 
 def _is_exact(operation: Operation) -> bool:
     """Return whether an operation on a typed pod spec would be the same on the whole spec."""
-    path: tuple[str, ...] = tuple(operation["path"].split("/")[1:])
+    path = split_pointer(operation["path"])
     if operation["op"] == "replace" and not has_fields(operation["value"]):
         return path[-1] != "name"  # another name is another item, whose other fields differ too
     # A volume's source may have taken the place of one that the typed form lacks.

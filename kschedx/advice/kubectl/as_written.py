@@ -8,8 +8,8 @@ strategy at all. A diff of the copy would tell the user to remove a line that is
 import re
 from typing import Any, Final
 
+from kschedx.base.nested_values import mapping_or_empty, value_at
 from kschedx.base.record import Record
-from kschedx.model.api.field_paths import field_at
 from kschedx.model.cluster.wording.references import ObjectName
 
 ITEM_KEYS: Final = ("name", "topologyKey", "key", "containerPort")
@@ -38,7 +38,7 @@ class ObjectChange(Record):
         Fields that kschedx's copy lacks are left out, because they may be secret.
         """
         steps = tuple(re.findall(r"\[[^]]*\]|[^.[]+", self.path))
-        old, new = _carry_over(self.before, self.after, field_at(manifest, steps))
+        old, new = _carry_over(self.before, self.after, value_at(manifest, steps))
         return old or {}, new or {}
 
 
@@ -51,7 +51,7 @@ def _carry_over(before: Any, after: Any, written: Any) -> tuple[Any, Any]:
         unchanged = _known_part(written, before)
         return unchanged, unchanged
     if isinstance(after, dict):
-        return _carry_over_fields(_as_dict(before), after, written)
+        return _carry_over_fields(mapping_or_empty(before), after, written)
     if _has_objects(before) or _has_objects(after):
         return _carry_over_items(before or [], after or [], written)
     is_scalar = not isinstance(written, dict | list)
@@ -66,7 +66,7 @@ def _carry_over_fields(
     new: dict[str, Any] = {}
     for key in {**before, **after}:
         old_value, new_value = _carry_over(
-            before.get(key), after.get(key), _as_dict(written).get(key)
+            before.get(key), after.get(key), mapping_or_empty(written).get(key)
         )
         if old_value is not None:
             old[key] = old_value
@@ -128,7 +128,7 @@ def _match_items(items: list[Any], others: list[Any]) -> dict[int, int]:
 
 def _agrees(item: Any, other: Any) -> bool:
     """Return whether one of two items only has more fields than the other, such as defaults."""
-    shorter, longer = sorted((_as_dict(item), _as_dict(other)), key=len)
+    shorter, longer = sorted((mapping_or_empty(item), mapping_or_empty(other)), key=len)
     return bool(shorter) and all(longer.get(key) == value for key, value in shorter.items())
 
 
@@ -138,8 +138,8 @@ def _has_same_identity(item: Any, other: Any) -> bool:
 
 def _identity(item: Any) -> tuple[Any, ...]:
     """Return the key and the value by which a reader recognizes a list's item; may be empty."""
-    fields = _as_dict(item)
-    if name := _as_dict(fields.get("metadata")).get("name"):
+    fields = mapping_or_empty(item)
+    if name := mapping_or_empty(fields.get("metadata")).get("name"):
         return "metadata", name
     return next(((key, fields[key]) for key in ITEM_KEYS if key in fields), ())
 
@@ -158,7 +158,3 @@ def _known_part(written: Any, known: Any) -> Any:
 
 def _has_objects(value: Any) -> bool:
     return isinstance(value, list) and bool(value) and isinstance(value[0], dict)
-
-
-def _as_dict(value: Any) -> dict[str, Any]:
-    return value if isinstance(value, dict) else {}

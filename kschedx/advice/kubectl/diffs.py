@@ -17,6 +17,7 @@ from typing import Any, Final
 
 from kschedx.advice.kubectl.as_written import ITEM_KEYS, ObjectChange
 from kschedx.base.lazy_regex import lazy_compile
+from kschedx.base.nested_values import ABSENT
 from kschedx.base.record import Record, replace
 from kschedx.base.words import join_all
 from kschedx.model.cluster.wording.references import ObjectName
@@ -30,8 +31,6 @@ _PLAIN_SCALAR: Final = lazy_compile(
 )
 """Pattern of the strings that YAML reads as strings without quotes."""
 _POD_SPEC: Final = "template.spec"
-_ABSENT: Final = object()
-"""Stands for a missing key, which differs from a key with the value None."""
 
 
 class Diff(Record):
@@ -131,18 +130,9 @@ def new_object_diff(kind: str, name: str, fields: Mapping[str, Any], path: str =
     return diff_of(f"New {kind} {name}", {}, fields, path)
 
 
-def object_with_path(path: str, value: Any) -> Any:
-    """Return the JSON object that has only this value, at a path such as "spec.replicas"."""
-    for name in reversed(path.split(".")):
-        value = {name: value}
-    return value
-
-
 def changed_keys(before: Mapping[str, Any], after: Mapping[str, Any]) -> list[str]:
     """Return the keys whose values differ between two JSON objects."""
-    return [
-        key for key in {**before, **after} if before.get(key, _ABSENT) != after.get(key, _ABSENT)
-    ]
+    return [key for key in {**before, **after} if before.get(key, ABSENT) != after.get(key, ABSENT)]
 
 
 def _only_changed_item(before: Any, after: Any) -> tuple[Any, Any] | None:
@@ -156,8 +146,8 @@ def _only_changed_item(before: Any, after: Any) -> tuple[Any, Any] | None:
 def _object_lines(before: dict[str, Any], after: dict[str, Any]) -> Iterator[tuple[str, str]]:
     """Yield the diff lines for the changed keys of a JSON object."""
     for key in changed_keys(before, after):
-        old = before.get(key, _ABSENT)
-        new = after.get(key, _ABSENT)
+        old = before.get(key, ABSENT)
+        new = after.get(key, ABSENT)
         if isinstance(old, dict) and isinstance(new, dict):
             yield " ", f"{_inline_yaml(key)}:"
             yield from ((mark, f"  {text}") for mark, text in _object_lines(old, new))
@@ -165,9 +155,9 @@ def _object_lines(before: dict[str, Any], after: dict[str, Any]) -> Iterator[tup
             yield " ", f"{_inline_yaml(key)}:"
             yield from _list_lines(old, new)
         else:
-            if old is not _ABSENT:
+            if old is not ABSENT:
                 yield "-", _one_line(f"{_inline_yaml(key)}: ", old)
-            if new is not _ABSENT:
+            if new is not ABSENT:
                 yield from (("+", text) for text in _field_block(key, new))
 
 

@@ -12,6 +12,7 @@ from kschedx.advice.edits.availability import KeepReplicas, SetScalerLimits
 from kschedx.advice.edits.edit import Edits
 from kschedx.advice.remedies.remedy import Remedy
 from kschedx.advice.trials.goal import GoalSearch
+from kschedx.base.nested_values import value_at
 from kschedx.changes.deploy.simulated import SimulatedScript
 from kschedx.changes.detection.runs import as_script_run
 from kschedx.changes.verdicts.risk import RiskCode
@@ -19,7 +20,6 @@ from kschedx.model.api.workloads.workload import Scalable
 from kschedx.model.cluster.wording.references import ObjectIdentity, ObjectName
 from kschedx.model.cluster.workloads.ownership import Owner
 from kschedx.model.cluster.workloads.scalers import scaler_of
-from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.model.snapshot.snapshot import key_of
 
 

@@ -42,6 +42,7 @@ from kschedx.advice.searches.wrappers import WrappedContext, WrappedSearch
 from kschedx.advice.trials.places import MAX_SHOWN
 from kschedx.advice.trials.review import Review
 from kschedx.base.credentials import without_credentials
+from kschedx.base.nested_values import ABSENT, Address, leaves_in, value_at
 from kschedx.base.record import Record, field, replace
 from kschedx.base.words import join_few_names
 from kschedx.base.work import Allowance, SearchKind, Units, charge_work, stop_if_out_of_work
@@ -53,13 +54,7 @@ from kschedx.changes.detection.assess import assess
 from kschedx.changes.detection.detectors.namespaces import is_namespace_loss
 from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.verdicts.risk import Issue, RiskCode
-from kschedx.input.repository.plain_values import (
-    format_scalar,
-    scalar_addresses,
-    value_in,
-    with_json_patch,
-)
-from kschedx.model.api.field_paths import leaves_in
+from kschedx.input.repository.plain_values import format_scalar, scalar_addresses, with_json_patch
 from kschedx.model.api.json_patch import Operation
 from kschedx.model.api.pod import Pod
 from kschedx.model.cluster.wording.command_line import join_commands
@@ -67,7 +62,6 @@ from kschedx.model.cluster.wording.printed_commands import helm, kubectl
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.cluster.workloads.scalers import scaler_of
 from kschedx.model.ecosystem.deploy_tools import HELM
-from kschedx.model.snapshot.field_path import Address
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.rows.row import Label, Row
 
@@ -305,7 +299,7 @@ class _ValueSearch(Record, dict=True):
 
     def _may_be_at_fault(self, key: Address) -> bool:
         """Return whether a chart value's name or content occurs in what the issue points to."""
-        value = value_in(self.upgrade.values, key)
+        value = value_at(self.upgrade.values, key, ABSENT)
         if not (isinstance(value, str) and value):
             return key[-1] in self._words_at_fault
         return key[-1] in self._words_at_fault or any(
@@ -412,7 +406,7 @@ class _ValueSearch(Record, dict=True):
         def may_print(key: Address, value: Any) -> bool:
             setting = f"{key_text(key)}=value"
             is_harmless_key = without_credentials(setting) == setting
-            leaves = (value_in(value, address) for address in scalar_addresses(value))
+            leaves = (value_at(value, address, ABSENT) for address in scalar_addresses(value))
             return all(
                 leaf in public if isinstance(leaf, str) else is_harmless_key
                 for leaf in leaves

@@ -22,6 +22,7 @@ from kschedx.advice.remedies.corrections.object_patches import (
 )
 from kschedx.advice.remedies.corrections.repairs import untested_repairs
 from kschedx.advice.remedies.corrections.search import corrections_for, may_be_corrected
+from kschedx.base.nested_values import resolve_path_keys
 from kschedx.base.record import replace
 from kschedx.changes.deploy.manifests.plan import ApplyPlan
 from kschedx.changes.deploy.manifests.simulated import ManifestApply
@@ -31,7 +32,6 @@ from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.verdicts.origin import NEXT_ROLLOUT, SuspectField
 from kschedx.changes.verdicts.repairs import repairs_of
 from kschedx.changes.verdicts.risk import Issue, RiskTopic
-from kschedx.model.api.field_paths import resolve_path_keys
 from kschedx.replay.apiserver.corrections import FieldCorrection
 from kschedx.replay.apiserver.server import Server
 

@@ -31,6 +31,7 @@ from kschedx.advice.searches.origin import search_for_author
 from kschedx.advice.searches.origin_cache import OriginCache
 from kschedx.advice.searches.risk import ChangeSearch
 from kschedx.base.errors import KschedxError
+from kschedx.base.nested_values import with_field
 from kschedx.base.record import replace
 from kschedx.changes.deploy.manifests.plan import ManifestChange
 from kschedx.changes.deploy.manifests.planning import plan_apply
@@ -43,7 +44,6 @@ from kschedx.changes.verdicts.origin import RiskOrigin
 from kschedx.changes.verdicts.risk import Issue, Risk, RiskCode, origin_of
 from kschedx.diagnosis.obstacles.wording import culprit_rows
 from kschedx.input.files.manifests import parse_manifests
-from kschedx.model.api.field_paths import with_field
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.apiserver.corrections import FieldCorrection
 from kschedx.replay.apiserver.write import Deleted, Write, manifests_in

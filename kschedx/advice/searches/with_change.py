@@ -53,13 +53,14 @@ from kschedx.advice.trials.next_drain import repeat_drain
 from kschedx.advice.trials.next_rollout import repeat_rollout
 from kschedx.advice.wording.fixes import describe_fix, scope_for
 from kschedx.advice.wording.joint_fixes import with_steps_of_parts
+from kschedx.base.nested_values import ABSENT, value_at
 from kschedx.base.record import replace
 from kschedx.base.words import join_names
 from kschedx.changes.detection.runs import as_script_run
 from kschedx.changes.scenarios.drain.damage import long_grace_period_rows
 from kschedx.changes.scenarios.rollout.analysis import RolloutAnalysis
 from kschedx.changes.verdicts.risk import RiskCode
-from kschedx.input.repository.plain_values import ABSENT, patched_addresses, value_in
+from kschedx.input.repository.plain_values import patched_addresses
 from kschedx.model.api.json_patch import Operation
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.workloads.rollable import Rollable, strategy_of
@@ -504,8 +505,9 @@ def _writes_field(write: Write, patch: Sequence[Operation]) -> bool:
     """Return whether a write of the script states or changes a field that `patch` changes."""
     manifest = write.requested_object and write.requested_object.manifest
     return any(
-        value_in(manifest, field) is not ABSENT
-        or value_in(write.before.document, field) != value_in(write.after.document, field)
+        value_at(manifest, field, ABSENT) is not ABSENT
+        or value_at(write.before.document, field, ABSENT)
+        != value_at(write.after.document, field, ABSENT)
         for field in patched_addresses(patch, write.after.document)
     )
 

@@ -18,6 +18,7 @@ from typing import Any, Final
 from kschedx.advice.edits.edit import Step
 from kschedx.advice.fix import Fix
 from kschedx.base.addresses import hide_in_addresses
+from kschedx.base.nested_values import ABSENT, Address, pointer_to, value_at
 from kschedx.base.record import replace
 from kschedx.base.words import join_few_names
 from kschedx.findings.findings import Finding
@@ -31,9 +32,9 @@ from kschedx.input.repository.origins import (
     find_rendered_object,
 )
 from kschedx.input.repository.patches import Patcher, WantedChanges
-from kschedx.input.repository.plain_values import ABSENT, format_scalar, scalar_addresses, value_in
-from kschedx.model.api.json_patch import Operation, escape_key
-from kschedx.model.snapshot.field_path import Address, ManifestField
+from kschedx.input.repository.plain_values import format_scalar, scalar_addresses
+from kschedx.model.api.json_patch import Operation
+from kschedx.model.snapshot.field_path import ManifestField
 from kschedx.model.snapshot.snapshot import Source
 from kschedx.rows.row import Label, Row
 
@@ -95,7 +96,7 @@ class FindingPlaces:
         elif _is_as_written(subject):
             return field
 
-        value = value_in(document, address)
+        value = value_at(document, address, ABSENT)
         scalars = list(scalar_addresses(value, address))
         is_scalar = address in scalars
         is_shown = is_scalar and not is_hidden
@@ -239,14 +240,14 @@ def _changed_address(field: ManifestField, subject: RenderedObject) -> Address:
     for scope in (address, _enclosing_group(address)):
         changed = [
             scalar
-            for scalar in scalar_addresses(value_in(document, scope), scope)
-            if value_in(previous.value, scalar) != value_in(document, scalar)
+            for scalar in scalar_addresses(value_at(document, scope, ABSENT), scope)
+            if value_at(previous.value, scalar, ABSENT) != value_at(document, scalar, ABSENT)
         ]
         if not changed:
             continue
         if scope == address:
             # Point at the whole field if it is new, or if a value inside it may be a secret.
-            is_new = value_in(previous.value, address) is ABSENT
+            is_new = value_at(previous.value, address, ABSENT) is ABSENT
             if is_new or _KEYS_WITHOUT_SECRETS.isdisjoint(address):
                 return address
         return changed[0]
@@ -302,7 +303,7 @@ def wish_of_first_fix(
         and field
         and (subject := find_rendered_object(cluster, Name(*field.object)))
     ):
-        parent = "".join(f"/{escape_key(str(step))}" for step in field.path_segments[:-1])
+        parent = pointer_to(field.path_segments[:-1])
         operations: list[Operation] = []
         for key, value in finding.corrected_values:
             if value is None:

@@ -8,11 +8,11 @@ has no template to patch, so the rules of its operator take the place of the ser
 
 from kschedx.advice.searches.refusal_message import refusal_message
 from kschedx.base.errors import KschedxError, UsageError
+from kschedx.base.nested_values import leaves_in, value_at, with_field
 from kschedx.base.record import Record, replace
 from kschedx.base.similar import did_you_mean, likely_intended_name
 from kschedx.model.api.change import three_way_merge
 from kschedx.model.api.facts import NO_FACTS
-from kschedx.model.api.field_paths import field_at, leaves_in, with_field
 from kschedx.model.api.json_patch import as_document
 from kschedx.model.api.meta import with_facts
 from kschedx.model.api.node import Node
@@ -26,7 +26,6 @@ from kschedx.model.api.workloads.workload import RESTARTED_AT
 from kschedx.model.cluster.mutations.mutation import containers_of
 from kschedx.model.cluster.operated.places import ResourcePart
 from kschedx.model.cluster.operated.pod_requests import raised_limits, refused_request
-from kschedx.model.cluster.operated.pod_sets import with_value
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.cluster.workloads.ownership import is_custom_workload
 from kschedx.model.ecosystem.compared_operators import COMPARED_OPERATORS
@@ -99,8 +98,8 @@ def _patch(server: Server, old: Rollable, new: Rollable) -> SentChange:
     is_restart = new.template.metadata.facts.restart != old.template.metadata.facts.restart
     after = as_document(_with_restart_time(new) if is_restart else new)
     for path, _ in (*leaves_in(before), *leaves_in(after)):
-        value = field_at(after, path)
-        if value != field_at(before, path):
+        value = value_at(after, path)
+        if value != value_at(before, path):
             document = with_field(document, path, value)
     write = server.update(old, document, "kubectl-patch", RolloutIntent(is_restart=is_restart))
     if isinstance(write, Refused):
@@ -201,7 +200,7 @@ def _build_changed_resource(item: NamedPods, snapshot: Snapshot) -> ResourcePart
         return None
     stored = snapshot.custom_resource(*group_and_kind, item.namespace, item.name)
     path = OWNER_KINDS[group_and_kind].read_paths[RESOURCES]
-    spec = with_value(stored.spec if stored else {}, path, as_document(main.resources))
+    spec = with_field(stored.spec if stored else {}, path, as_document(main.resources) or None)
     return ResourcePart(TYPES[group_and_kind](metadata=item.metadata, spec=spec))
 
 

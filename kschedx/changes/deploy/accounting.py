@@ -14,6 +14,7 @@ from collections.abc import Iterator, Sequence
 from functools import cached_property
 from typing import Any, Final
 
+from kschedx.base.nested_values import text_at, value_at
 from kschedx.base.record import Record, replace
 from kschedx.base.words import join_few_names
 from kschedx.changes.deploy.kind_roles import KindRole, role_of_write
@@ -25,14 +26,8 @@ from kschedx.model.api.validation import InvalidField, format_path
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.startup.required_objects import requirements_met_by_running
 from kschedx.model.cluster.wording.references import ObjectName
-from kschedx.model.ecosystem.custom_resources import (
-    SECRET_NAMES,
-    ResourcePurpose,
-    purpose_of,
-    text_at,
-)
+from kschedx.model.ecosystem.custom_resources import SECRET_NAMES, ResourcePurpose, purpose_of
 from kschedx.model.snapshot.allow_list import ANNOTATIONS
-from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.model.snapshot.kinds import BY_NAME
 from kschedx.model.snapshot.snapshot import ConfigMaker, Snapshot
 from kschedx.replay.apiserver.merging.differences import FieldChange, differences

@@ -9,11 +9,11 @@ False, or None if that is unknown. No value is kept.
 from collections.abc import Iterator
 from typing import Any
 
+from kschedx.base.nested_values import value_at
 from kschedx.base.record import replace
 from kschedx.model.api.core import Namespace
 from kschedx.model.snapshot.admission.filled_keys import may_get_more_keys
 from kschedx.model.snapshot.admission.requirements import DATA_FIELDS, binary_keys_in, data_keys_in
-from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.model.snapshot.snapshot import ConfigContents, Snapshot
 from kschedx.replay.apiserver.write import Write
 

@@ -10,6 +10,7 @@ from enum import Enum, auto
 from typing import Final
 
 from kschedx.base.caching import cached_for_last
+from kschedx.base.nested_values import mappings_in_list, value_at
 from kschedx.base.words import kind_spellings
 from kschedx.input.files.other_resources import OtherResource, ReplicaRange
 from kschedx.model.api.horizontal_autoscaler import HorizontalPodAutoscaler
@@ -24,7 +25,6 @@ from kschedx.model.api.pod import Pod
 from kschedx.model.api.schema import Value
 from kschedx.model.api.workloads.workload import PodOwner
 from kschedx.model.ecosystem.custom_resources import ResourcePurpose, makes_pods, purpose_of
-from kschedx.model.snapshot.custom_resources import mappings_in_list, value_at
 from kschedx.model.snapshot.kinds import BY_TYPE, OPERATOR_KINDS, POD_OWNERS, WORKLOADS, Kind
 from kschedx.model.snapshot.snapshot import Snapshot, Source
 from kschedx.replay.apiserver.objects.named import OtherKind, RequestedObject

@@ -7,11 +7,11 @@ Deployments, or does not, as with Secrets and Ingresses.
 """
 
 from kschedx.base.errors import KschedxError
+from kschedx.base.nested_values import value_at
 from kschedx.base.record import Record, field
 from kschedx.base.words import kind_spellings
 from kschedx.changes.verdicts.doubt_subject import DoubtSubject
 from kschedx.changes.verdicts.risk import Doubt, DoubtCode
-from kschedx.model.api.field_paths import field_at
 from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.workloads.workload import Workload
@@ -64,7 +64,7 @@ class RefusedWriteError(RefusedError):
 def _refused_value(write: Refused) -> str | float | None:
     """Return the value of the refused field; None if it is unset, a list or a mapping."""
     path = tuple(f"[{key}]" if isinstance(key, int) else key for key in write.first_refusal.path)
-    value = field_at(write.after.document, path)
+    value = value_at(write.after.document, path)
     return value if isinstance(value, str | int | float) else None
 
 

@@ -12,6 +12,7 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import Final
 
 from kschedx.base.errors import KschedxError
+from kschedx.base.nested_values import value_at
 from kschedx.base.record import Record, field, replace
 from kschedx.changes.deploy.commands import (
     Command,
@@ -43,7 +44,6 @@ from kschedx.model.cluster.clock import Seconds
 from kschedx.model.cluster.startup.start_obstacles import StartObstacle
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.cluster.workloads.ownership import Owner
-from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.replay.apiserver.corrections import FieldCorrection
 from kschedx.replay.apiserver.errors import Objection, RefusedError
 from kschedx.replay.apiserver.write import Deleted, Write

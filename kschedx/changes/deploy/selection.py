@@ -11,6 +11,7 @@ from collections.abc import Iterator, Sequence
 from functools import cache
 from typing import Any, Final
 
+from kschedx.base.nested_values import value_at
 from kschedx.base.record import Record
 from kschedx.base.similar import closest_names, did_you_mean
 from kschedx.base.words import kind_spellings
@@ -21,7 +22,6 @@ from kschedx.model.api.meta import Object
 from kschedx.model.api.selectors import EVERYTHING, Selector, parse_selector_text
 from kschedx.model.api.served_kinds import served_kinds
 from kschedx.model.ecosystem.top_owners import SHORT_NAMES, group_of_owner
-from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.model.snapshot.kinds import ALL, LINK_ENDS, Kind, find_kind, is_group_meant
 from kschedx.model.snapshot.other_objects import is_custom
 from kschedx.model.snapshot.snapshot import Snapshot

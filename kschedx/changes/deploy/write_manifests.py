@@ -9,6 +9,7 @@ kinds, only what pods depend on is noted, such as the keys of a Secret.
 from collections.abc import Collection, Iterator, Mapping
 from typing import Any, Final
 
+from kschedx.base.nested_values import value_at
 from kschedx.base.record import field, replace
 from kschedx.changes.deploy.accounting import (
     FieldTreatments,
@@ -33,7 +34,6 @@ from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.ecosystem.deploy_tools import KUBECTL
 from kschedx.model.snapshot.admission.pod_security import SecurityLevel
 from kschedx.model.snapshot.admission.requirements import CONFIG_KINDS
-from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.model.snapshot.kinds import LINK_END_BY_NAME, Kind
 from kschedx.model.snapshot.snapshot import ConfigContents, Snapshot
 from kschedx.replay.apiserver.errors import Objection, RefusedError

@@ -9,10 +9,10 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any, Final, NamedTuple
 
 from kschedx.base.addresses import hide_in_addresses
+from kschedx.base.nested_values import Address, is_list_segment, value_at
 from kschedx.base.record import Record, replace
 from kschedx.base.words import kind_spellings
 from kschedx.input.redact.pseudonyms import split_image
-from kschedx.model.api.field_paths import Path, field_at, is_list_segment
 from kschedx.model.api.meta import Object
 from kschedx.model.api.schema import Value
 from kschedx.model.api.webhooks import AdmissionRequest
@@ -95,7 +95,7 @@ class SeenRequest(Record):
             documents = self.write.before.document, self.write.after.document
             items = [path[: end + 1] for end, step in enumerate(path) if is_list_segment(step)]
             lacking = (
-                item for item in items if any(field_at(each, item) is None for each in documents)
+                item for item in items if any(value_at(each, item) is None for each in documents)
             )
             path = next(lacking, items[-1])
         return _steps_of(path)
@@ -233,7 +233,7 @@ def _has_other_traits(old: Object | None, new: Object | None, cluster: Snapshot)
     return {code for code, _ in old_traits} != {code for code, _ in new_traits}
 
 
-def _steps_of(path: Path) -> Steps:
+def _steps_of(path: Address[str]) -> Steps:
     # The path of a JSON patch has the items of lists as plain numbers, and "-" for a new one.
     is_item = (is_list_segment(step) or step.isdecimal() or step == "-" for step in path)
     return tuple(step for step, skips in zip(path, is_item, strict=True) if not skips)

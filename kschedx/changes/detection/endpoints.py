@@ -13,6 +13,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence, Set
 from functools import cached_property
 from typing import Final, NamedTuple
 
+from kschedx.base.nested_values import value_at
 from kschedx.base.record import Record, replace
 from kschedx.changes.deploy.target import Target
 from kschedx.changes.detection.result import ChangeResult
@@ -33,7 +34,6 @@ from kschedx.model.cluster.workloads.ownership import (
     pods_in_namespace,
     template_of,
 )
-from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.model.snapshot.snapshot import key_of
 from kschedx.replay.simulate.live_pod import LivePod
 

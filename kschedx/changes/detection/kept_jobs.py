@@ -8,10 +8,10 @@ time.
 
 from collections.abc import Collection
 
+from kschedx.base.nested_values import value_at
 from kschedx.model.api.workloads.job import NEXT_RUN_SUFFIX, Job
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.workloads.ownership import Owner, owner_of
-from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.replay.simulate.world import World
 
 

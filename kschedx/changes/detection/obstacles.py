@@ -9,6 +9,7 @@ from collections.abc import Iterator, Sequence
 from functools import cached_property
 from typing import Final
 
+from kschedx.base.nested_values import is_list_segment, value_at
 from kschedx.base.record import Record, replace
 from kschedx.base.words import format_count, join_few_names
 from kschedx.changes.detection import grounds, suspects
@@ -36,7 +37,6 @@ from kschedx.diagnosis.obstacles.wording import (
     second_obstacle_clause,
 )
 from kschedx.diagnosis.shared_cause import shared_cause_key
-from kschedx.model.api.field_paths import field_at, is_list_segment
 from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.workloads.workload import PodOwner
@@ -328,7 +328,7 @@ class _PlannedPods(Record, dict=True):
         for write in reversed(self._writes):
             old = template_in(write.item, write.before.document)
             new = template_in(write.item, write.after.document)
-            if any(field_at(old, path) != field_at(new, path) for path in part.paths):
+            if any(value_at(old, path) != value_at(new, path) for path in part.paths):
                 return self.result.line_of(write)
         return self.result.line_of(self._writes[-1]) if self._writes else 0
 

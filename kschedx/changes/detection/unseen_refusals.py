@@ -7,14 +7,13 @@ For example, a manifest states a `resourceVersion`, and the stored object was no
 from collections.abc import Iterator, Sequence
 from typing import Final
 
+from kschedx.base.nested_values import mappings_in_list, text_at, value_at
 from kschedx.base.words import join_names
 from kschedx.changes.deploy.accounting import without_api_group
 from kschedx.changes.verdicts.origin import RiskOrigin
 from kschedx.changes.verdicts.risk import Doubt, DoubtCode
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.schema import Value
-from kschedx.model.ecosystem.custom_resources import text_at
-from kschedx.model.snapshot.custom_resources import mappings_in_list, value_at
 from kschedx.model.snapshot.other_objects import is_custom
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.apiserver.objects.version import Knowledge

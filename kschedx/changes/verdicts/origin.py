@@ -9,6 +9,7 @@ is one that the change creates or updates.
 from collections.abc import Hashable
 from typing import Final, Self
 
+from kschedx.base.nested_values import split_pointer
 from kschedx.base.record import Record, replace
 from kschedx.model.cluster.admission.pod_creation import CreationRefusal
 from kschedx.model.cluster.wording.references import ObjectName
@@ -67,7 +68,7 @@ class SuspectField(Record):
             return tuple(("spec", *template, "spec", *self.path) for template in template_paths)
         # The default is the path in a Job of Volcano, whose tasks have the templates.
         pod_spec_path = POD_SPEC_PATHS.get(kind, "/spec/tasks/template/spec")
-        return ((*pod_spec_path.split("/")[1:], *self.path),)
+        return ((*split_pointer(pod_spec_path), *self.path),)
 
 
 class Grounds(Record):

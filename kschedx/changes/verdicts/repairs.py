@@ -7,10 +7,10 @@ value: `advice/` simulates the change with it, and works out where the user has 
 
 from typing import Any
 
+from kschedx.base.nested_values import Address
 from kschedx.base.record import Record
 from kschedx.changes.verdicts.origin import RiskFacts
 from kschedx.changes.verdicts.risk import Issue
-from kschedx.model.api.field_paths import Path
 from kschedx.model.cluster.wording.references import ObjectName
 
 
@@ -18,7 +18,7 @@ class FieldValue(Record):
     """A value for one field of an object, whether or not the change writes that object."""
 
     object: ObjectName
-    path: Path
+    path: Address[str]
     """The path from the top of the object, such as ("spec", "ports", "[80]", "targetPort").
 
     An item of a list is chosen by its name or port if it has one, and otherwise by its index. A

@@ -19,6 +19,7 @@ from kschedx.answers.any_change.written_objects import (
     required_config_objects,
     writes_needing_pod_dry_run,
 )
+from kschedx.base.nested_values import value_at
 from kschedx.base.record import Record, replace
 from kschedx.base.words import OnProgress, printable
 from kschedx.cli.arguments.options import ServerQueryOptions
@@ -38,7 +39,6 @@ from kschedx.input.repository.masking import mask_secrets, without_base_64, with
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.reply import Reply
 from kschedx.model.api.schema import Value
-from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.apiserver.dry_runs.bodies import (
     dry_run_claims,

@@ -10,11 +10,11 @@ from collections.abc import Mapping, Sequence
 from typing import Final
 
 from kschedx.base.lazy_regex import lazy_compile
+from kschedx.base.nested_values import Address
 from kschedx.base.words import join_all, join_few_names
 from kschedx.diagnosis.evidence import Evidence
 from kschedx.diagnosis.history.change import format_in_one_unit
 from kschedx.diagnosis.leads.changes import can_cause
-from kschedx.model.api.field_paths import Path
 from kschedx.model.api.pod import Pod, PodTemplate
 from kschedx.model.api.pod_fields import RuleKind, rule_path_pattern
 from kschedx.model.api.saved_facts import HIDDEN_VALUE, TemplateFieldChange
@@ -30,7 +30,7 @@ _LIST_ITEM_PATH: Final = lazy_compile(r"(container|initContainer|volume)s\[(.*?)
 """Matches a path within a container or a volume, such as "containers[web].image"."""
 _SINGLE_FIELD_RULES: Final = (RuleKind.RUNTIME_CLASS, RuleKind.SCHEDULER, RuleKind.PRIORITY_CLASS)
 """The placement rules that are a single field, and so are worded like any other field."""
-_NAMED_ITEMS: Final[Mapping[Path, str]] = {
+_NAMED_ITEMS: Final[Mapping[Address[str], str]] = {
     ("volumes",): "volume",
     ("containers",): "container",
     ("initContainers",): "init container",

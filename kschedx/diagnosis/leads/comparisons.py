@@ -14,6 +14,7 @@ from operator import attrgetter
 from typing import Final, NamedTuple
 
 from kschedx.base.lazy_regex import lazy_compile
+from kschedx.base.nested_values import escape_key, is_list_segment, value_at, with_field
 from kschedx.base.record import Record
 from kschedx.base.similar import likely_intended_name, typos_and_variants
 from kschedx.base.words import format_count, inflect, join_few_names
@@ -26,8 +27,7 @@ from kschedx.diagnosis.leads.changes import can_cause, is_mentioned_in, suspect_
 from kschedx.diagnosis.leads.lead import Lead, LeadFacts
 from kschedx.diagnosis.meant_values import MeantValue
 from kschedx.model.api.core import ServiceAccount
-from kschedx.model.api.field_paths import field_at, is_list_segment, with_field
-from kschedx.model.api.json_patch import as_document, escape_key
+from kschedx.model.api.json_patch import as_document
 from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod, PodTemplate
 from kschedx.model.api.saved_facts import HIDDEN_VALUE, TemplateFacts, TemplateFieldChange
@@ -525,7 +525,7 @@ def wrong_new_values(
         new_value, old_value = _new_and_old_value(change)
         path = change.segments
         pointer_pattern = "/".join(_as_pattern(segment) for segment in path[-2:])
-        values = field_at(spec, path)
+        values = value_at(spec, path)
         if isinstance(values, list | tuple) and new_value in values:  # point at the changed item
             pointer_pattern = rf"{path[-1]}/\d+"
             path = (*path, f"[{values.index(new_value)}]")
@@ -537,7 +537,7 @@ def wrong_new_values(
         elif is_in_error and MAY_BE_REFUSED.search(change.path):
             is_wrong = True
         else:
-            document = with_field(spec, path, new_value) if field_at(spec, path) is None else spec
+            document = with_field(spec, path, new_value) if value_at(spec, path) is None else spec
             field = NamingField(document, path, evidence.pod.namespace, evidence.snapshot)
             is_wrong = field.is_dangling
 

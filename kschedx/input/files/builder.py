@@ -20,6 +20,7 @@ from msgspec import Raw, ValidationError
 
 from kschedx.base.errors import KschedxError
 from kschedx.base.lazy_regex import lazy_compile
+from kschedx.base.nested_values import value_at
 from kschedx.base.record import replace
 from kschedx.base.words import format_count, join_names, printable
 from kschedx.input.files.limits import ByteBudget
@@ -49,7 +50,7 @@ from kschedx.model.api.optional import KUEUE_WORKLOAD
 from kschedx.model.api.other_object import OtherObject
 from kschedx.model.snapshot import kinds
 from kschedx.model.snapshot.admission.requirements import CONFIG_KINDS
-from kschedx.model.snapshot.custom_resources import CustomResource, value_at
+from kschedx.model.snapshot.custom_resources import CustomResource
 from kschedx.model.snapshot.events import with_relevant_events
 from kschedx.model.snapshot.kinds import Kind, is_waiting_bare_pod
 from kschedx.model.snapshot.managed_fields import MANAGED_FIELDS_SUMMARIZERS

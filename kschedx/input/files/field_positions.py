@@ -21,8 +21,9 @@ import yaml
 
 from kschedx.base.addresses import hide_in_addresses
 from kschedx.base.lazy_regex import lazy_compile
+from kschedx.base.nested_values import Address
 from kschedx.base.record import Record
-from kschedx.model.snapshot.field_path import Address, FieldPath, ManifestField, Where
+from kschedx.model.snapshot.field_path import FieldPath, ManifestField, Where
 from kschedx.model.snapshot.snapshot import Source
 from kschedx.model.snapshot.yaml_values import LOADER
 

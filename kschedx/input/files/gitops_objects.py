@@ -6,8 +6,8 @@ object itself, as it does an Application whose path begins with a slash.
 
 from typing import Any, Final
 
+from kschedx.base.nested_values import Address
 from kschedx.base.record import Record
-from kschedx.model.snapshot.field_path import Address
 from kschedx.model.snapshot.snapshot import Source
 
 GITOPS_KINDS: Final = (

@@ -5,10 +5,10 @@ The object may be from a dump, or be what a simulated request has stored.
 
 from typing import Any
 
+from kschedx.base.nested_values import mappings_in_list, value_at
 from kschedx.base.record import replace
 from kschedx.model.api.convert import WrongTypeError, convert
 from kschedx.model.api.meta import Object
-from kschedx.model.snapshot.custom_resources import mappings_in_list, value_at
 from kschedx.model.snapshot.kinds import Kind
 
 

@@ -6,12 +6,11 @@ simulate an apply, every object is needed in full, so it is also kept as a `Mani
 
 from typing import Any, Self
 
+from kschedx.base.nested_values import text_at, value_at
 from kschedx.base.record import Record
 from kschedx.model.api.meta import Object, ObjectMeta
 from kschedx.model.api.served_kinds import is_namespaced
-from kschedx.model.ecosystem.custom_resources import text_at
 from kschedx.model.snapshot.admission.field_owners import LAST_APPLIED
-from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.model.snapshot.kinds import kind_of
 from kschedx.model.snapshot.other_objects import name_of_kind
 from kschedx.model.snapshot.snapshot import Source

@@ -11,6 +11,7 @@ from collections.abc import Iterator
 from typing import Any, Final
 
 from kschedx.base.errors import KschedxError
+from kschedx.base.nested_values import text_at
 from kschedx.base.record import Record, replace
 from kschedx.base.words import printable
 from kschedx.input.files.builder import SnapshotBuilder
@@ -31,7 +32,6 @@ from kschedx.model.api.webhooks import (
     ValidatingWebhookConfiguration,
 )
 from kschedx.model.api.workloads.workload import PodOwner, Workload
-from kschedx.model.ecosystem.custom_resources import text_at
 from kschedx.model.ecosystem.repository_tools import SETTINGS_GROUPS
 from kschedx.model.snapshot.admission.unread_fields import with_unknown_fields, with_unread_fields
 from kschedx.model.snapshot.kinds import (

@@ -8,7 +8,7 @@ resources always keep both, so an object without them is of a built-in kind.
 from typing import Any, Final
 
 from kschedx.base.lazy_regex import lazy_compile
-from kschedx.model.snapshot.custom_resources import value_at
+from kschedx.base.nested_values import value_at
 from kschedx.model.snapshot.kinds import find_kind
 
 _SELF_LINK: Final = lazy_compile(

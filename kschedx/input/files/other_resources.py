@@ -7,12 +7,12 @@ describes in the same way for a ScaledObject and a HorizontalPodAutoscaler.
 
 from typing import Any, Final, Self
 
+from kschedx.base.nested_values import text_at, value_at
 from kschedx.base.record import Record
 from kschedx.model.api.horizontal_autoscaler import HorizontalPodAutoscaler, ScaleTarget
 from kschedx.model.api.numbers import parse_integer
-from kschedx.model.ecosystem.custom_resources import RENDERERS, makes_pods, text_at
+from kschedx.model.ecosystem.custom_resources import RENDERERS, makes_pods
 from kschedx.model.ecosystem.replica_scalers import KEDA, scaler_behind
-from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.model.snapshot.kinds import scaled_kind
 from kschedx.model.snapshot.snapshot import Source
 

@@ -15,13 +15,13 @@ from urllib.parse import quote
 import msgspec
 
 from kschedx.base.lazy_regex import lazy_compile
+from kschedx.base.nested_values import value_at
 from kschedx.base.record import Record, replace
 from kschedx.input.live.client import ClusterConnection, HttpResponse
 from kschedx.input.live.retries import RetryingReader
 from kschedx.model.api.reply import Reply
 from kschedx.model.api.served_kinds import served_kinds
 from kschedx.model.snapshot.admission.requirements import binary_keys_in, data_keys_in
-from kschedx.model.snapshot.custom_resources import value_at
 
 _NO_RESPONSE: Final = 0
 """The status of a `Reply` if there was no usable response."""

@@ -14,6 +14,7 @@ from collections.abc import Sequence
 from itertools import pairwise, takewhile
 from typing import Any, Final, NamedTuple, cast
 
+from kschedx.base.nested_values import value_at
 from kschedx.base.record import Record, field
 from kschedx.input.pasted.layouts import (
     CLAIM,
@@ -37,7 +38,6 @@ from kschedx.input.pasted.sections import (
 )
 from kschedx.model.api.other_object import OtherObject
 from kschedx.model.snapshot import unknown_fields as unknown
-from kschedx.model.snapshot.custom_resources import value_at
 
 CONTINUATION_INDENT: Final = " " * 99
 """Indentation that the scanner gives to an unindented line without a label.

@@ -17,19 +17,23 @@ from itertools import product
 from typing import Any, Final
 
 from kschedx.base.lazy_regex import lazy_compile
+from kschedx.base.nested_values import (
+    Address,
+    mapping_or_empty,
+    mappings_in_list,
+    text_at,
+    value_at,
+)
 from kschedx.base.path_patterns import MAX_WILDCARDS, matches
 from kschedx.base.record import Record
 from kschedx.input.files.gitops_objects import Conflict
 from kschedx.input.repository.argo_cd import OWN_CLUSTER
-from kschedx.input.repository.builds import Item, is_namespaced, mapping_or_empty, strings_in
+from kschedx.input.repository.builds import Item, is_namespaced, strings_in
 from kschedx.input.repository.helm import UNKNOWN_VALUE
 from kschedx.input.repository.rendering import Rendering
 from kschedx.input.repository.roots import manifest_paths, objects_in_file
 from kschedx.input.repository.tree import Tree, content_of
 from kschedx.input.repository.unknown_values import has_only_defaults
-from kschedx.model.ecosystem.custom_resources import text_at
-from kschedx.model.snapshot.custom_resources import mappings_in_list, value_at
-from kschedx.model.snapshot.field_path import Address
 
 _EITHER: Final = frozenset({True, False})
 """The results of a comparison with something unknown."""

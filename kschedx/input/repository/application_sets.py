@@ -18,6 +18,15 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from itertools import chain, islice
 from typing import Any, Final
 
+from kschedx.base.nested_values import (
+    ABSENT,
+    Address,
+    mapping_or_empty,
+    mappings_in_list,
+    text_at,
+    value_at,
+    with_value_at,
+)
 from kschedx.base.path_patterns import MAX_WILDCARDS, matches
 from kschedx.base.words import printable
 from kschedx.input.repository.argo_cd import repository_at
@@ -25,7 +34,6 @@ from kschedx.input.repository.builds import (
     Build,
     Item,
     first_mapping,
-    mapping_or_empty,
     merge_values,
     parse_documents,
     strings_in,
@@ -40,17 +48,9 @@ from kschedx.input.repository.go_templates import (
     evaluate_if_complete,
     looked_up_value,
 )
-from kschedx.input.repository.plain_values import (
-    ABSENT,
-    format_scalar,
-    scalar_addresses,
-    value_in,
-    with_value_at,
-)
+from kschedx.input.repository.plain_values import format_scalar, scalar_addresses
 from kschedx.input.repository.problems import EXPAND_IT_YOURSELF, OutOfReachError, RenderError
 from kschedx.input.repository.tree import ROOT, File, Tree, parent_folder
-from kschedx.model.ecosystem.custom_resources import text_at
-from kschedx.model.snapshot.custom_resources import mappings_in_list, value_at
 from kschedx.model.snapshot.snapshot import Source
 
 _GENERATORS_IN_MATRIX: Final = 2
@@ -200,7 +200,7 @@ class Expansion:
         if self._uses_go_template:
             return values
         return {
-            ".".join(map(str, address)): value_in(values, address)
+            ".".join(map(str, address)): value_at(values, address, ABSENT)
             for address in _leaf_addresses(values)
         }
 
@@ -323,7 +323,7 @@ def _texts_in(template: Any) -> Iterator[str]:
             yield from _texts_in(part)
 
 
-def _leaf_addresses(values: Parameters) -> Iterator[tuple[str | int, ...]]:
+def _leaf_addresses(values: Parameters) -> Iterator[Address]:
     """Yield the path to each scalar in nested values, as a tuple of keys and indexes."""
 
     def with_true_leaves(value: Any) -> Any:

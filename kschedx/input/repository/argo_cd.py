@@ -19,6 +19,14 @@ from posixpath import relpath
 from typing import Any, Final
 
 from kschedx.base.lazy_regex import lazy_compile
+from kschedx.base.nested_values import (
+    Address,
+    list_or_empty,
+    mapping_or_empty,
+    mappings_in_list,
+    text_at,
+    value_at,
+)
 from kschedx.base.path_patterns import matches
 from kschedx.base.record import Record, replace
 from kschedx.input.files.sources import ENCRYPTED, is_encrypted
@@ -32,7 +40,6 @@ from kschedx.input.repository.builds import (
     PlainFiles,
     as_json,
     first_mapping,
-    mapping_or_empty,
     merge_values,
     strings_in,
 )
@@ -45,9 +52,7 @@ from kschedx.input.repository.kustomize_collector import KustomizeCollector
 from kschedx.input.repository.problems import UNKNOWN_VARIABLE, OutOfReachError, RenderError
 from kschedx.input.repository.source_fields import require_known_fields
 from kschedx.input.repository.tree import ROOT, File, Tree, join_in_tree, parent_folder
-from kschedx.model.ecosystem.custom_resources import text_at
 from kschedx.model.ecosystem.deploy_tools import ARGO_CD
-from kschedx.model.snapshot.custom_resources import list_or_empty, mappings_in_list, value_at
 from kschedx.model.snapshot.snapshot import Source
 
 OWN_CLUSTER: Final = ("in-cluster", "https://kubernetes.default.svc")
@@ -83,7 +88,7 @@ class _ApplicationSource(Record):
     """One source of an Application, with the location of its files."""
 
     application: Item
-    field: tuple[str | int, ...]
+    field: Address
     """The path of the source in the Application, such as ("spec", "sources", 0)."""
     spec: Mapping[str, Any]
     tree: Tree

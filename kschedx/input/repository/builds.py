@@ -19,6 +19,7 @@ from typing import Any, Final, NamedTuple
 
 from kschedx.base.errors import KschedxError
 from kschedx.base.lazy_regex import lazy_compile
+from kschedx.base.nested_values import list_or_empty, mapping_or_empty, mappings_in_list, text_at
 from kschedx.base.record import Record, field, replace
 from kschedx.input.files.gitops_objects import GITOPS_KINDS
 from kschedx.input.files.manifest_builder import RENDER_IT_YOURSELF
@@ -31,10 +32,8 @@ from kschedx.input.repository.programs import ProgramError
 from kschedx.input.repository.tree import File
 from kschedx.model.api.release import DEFAULT_MINOR
 from kschedx.model.api.served_kinds import served_kinds
-from kschedx.model.ecosystem.custom_resources import text_at
 from kschedx.model.ecosystem.tool_options import SYNC_OPTIONS
 from kschedx.model.snapshot.admission.filled_keys import exported_keys
-from kschedx.model.snapshot.custom_resources import list_or_empty, mappings_in_list
 from kschedx.model.snapshot.snapshot import Source
 from kschedx.model.snapshot.yaml_values import YamlDocument, documents
 
@@ -440,11 +439,6 @@ def items_in(
 def as_json(value: Any) -> bytes:
     """Return plain values as JSON, which kustomize and Helm also accept as YAML."""
     return json.dumps(value, ensure_ascii=False, default=repr).encode(errors="replace")
-
-
-def mapping_or_empty(value: Any) -> dict[str, Any]:
-    """Return `value` if it is a dictionary, and otherwise an empty one."""
-    return value if isinstance(value, dict) else {}
 
 
 def strings_in(value: Any) -> list[str]:

@@ -9,10 +9,8 @@ import re
 from collections.abc import Iterator, Sequence
 from typing import Any, Final
 
-from kschedx.input.repository.builds import mapping_or_empty
-from kschedx.input.repository.plain_values import value_in
+from kschedx.base.nested_values import ABSENT, Address, mapping_or_empty, value_at
 from kschedx.model.ecosystem.chart_values import VALUE_KEYS
-from kschedx.model.snapshot.field_path import Address
 
 _MAX_KEYS: Final = 4
 
@@ -37,14 +35,16 @@ def likely_keys(values: Any, manifest: Any, field: Address, about: str) -> list[
     the result is the most common key for such a field, at the top level.
     """
     usual_names = VALUE_KEYS[str(field[-1])]
-    rendered_value = value_in(manifest, field)
-    parent_name = value_in(manifest, (*field[:-1], "name"))  # such as the container's name
+    rendered_value = value_at(manifest, field, ABSENT)
+    parent_name = value_at(manifest, (*field[:-1], "name"), ABSENT)  # such as the container's name
     object_words = _split_words(f"{about} {parent_name}".lower())
 
     def sort_key(key: Address) -> tuple[bool, int, int]:
         """Prefer a key that has the rendered value, then one whose parents suit the object."""
         parent_words = _split_words(" ".join(map(str, key[:-1])))
-        has_rendered_value = bool(rendered_value) and value_in(values, key) == rendered_value
+        has_rendered_value = (
+            bool(rendered_value) and value_at(values, key, ABSENT) == rendered_value
+        )
         foreign_words = len(parent_words - object_words)
         shared_words = len(parent_words & object_words)
         return not has_rendered_value, foreign_words, -shared_words

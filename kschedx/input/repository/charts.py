@@ -22,21 +22,14 @@ from posixpath import relpath
 from typing import Any, Final
 
 from kschedx.base.lazy_regex import lazy_compile
+from kschedx.base.nested_values import mapping_or_empty, mappings_in_list, text_at, value_at
 from kschedx.base.record import Record, field
 from kschedx.input.files.unrendered import CHART_FILE
-from kschedx.input.repository.builds import (
-    as_json,
-    first_mapping,
-    mapping_or_empty,
-    merge_values,
-    strings_in,
-)
+from kschedx.input.repository.builds import as_json, first_mapping, merge_values, strings_in
 from kschedx.input.repository.downloads import Downloads, RemoteChart
 from kschedx.input.repository.problems import RenderError
 from kschedx.input.repository.programs import MAX_INPUT_BYTES
 from kschedx.input.repository.tree import MAX_FILES, ROOT, File, Tree, join_in_tree, parent_folder
-from kschedx.model.ecosystem.custom_resources import text_at
-from kschedx.model.snapshot.custom_resources import mappings_in_list, value_at
 
 VALUES_FILE: Final = "values.yaml"
 _MAX_DEPTH: Final = 5

@@ -18,6 +18,7 @@ from itertools import combinations
 from typing import Any, Final
 
 from kschedx.base.errors import UsageError
+from kschedx.base.nested_values import text_at
 from kschedx.base.record import Record
 from kschedx.base.words import join_names, printable
 from kschedx.input.files.manifests import mentions_kind_with_pods
@@ -30,7 +31,6 @@ from kschedx.input.repository.rendering import BuildOutput, Rendering
 from kschedx.input.repository.repository import RenderedRoot, Repository
 from kschedx.input.repository.roots import FILE, FOLDER, Root
 from kschedx.input.repository.tree import is_below
-from kschedx.model.ecosystem.custom_resources import text_at
 
 _MAX_CHOICES: Final = 6
 """How many folders an error message names at most."""

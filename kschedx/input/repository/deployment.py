@@ -9,6 +9,7 @@ to it although the repository uses such a tool, or if a kustomization above it l
 from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
+from kschedx.base.nested_values import mappings_in_list, text_at, value_at
 from kschedx.input.files.unrendered import CHART, KUSTOMIZATION_FILES
 from kschedx.input.repository.clusters import ClusterBuilds, Part
 from kschedx.input.repository.context import BuildTools
@@ -16,8 +17,6 @@ from kschedx.input.repository.references import refers_to
 from kschedx.input.repository.repository import RenderedRoot, Repository
 from kschedx.input.repository.roots import FOLDER, objects_in_file
 from kschedx.input.repository.tree import ROOT, is_below, parent_folder
-from kschedx.model.ecosystem.custom_resources import text_at
-from kschedx.model.snapshot.custom_resources import mappings_in_list, value_at
 
 _DEPLOYING_KINDS: Final = ("Application", "ApplicationSet", "Kustomization")
 """The kinds of Argo CD and Flux that deploy a folder of a repository."""

@@ -16,15 +16,15 @@ from collections.abc import Iterator, Mapping
 from posixpath import relpath
 from typing import Any
 
-from kschedx.base.record import replace
-from kschedx.input.repository.builds import (
-    Build,
-    Item,
-    KeptField,
-    Name,
+from kschedx.base.nested_values import (
+    list_or_empty,
     mapping_or_empty,
-    strings_in,
+    mappings_in_list,
+    text_at,
+    value_at,
 )
+from kschedx.base.record import replace
+from kschedx.input.repository.builds import Build, Item, KeptField, Name, strings_in
 from kschedx.input.repository.context import Context, source_path
 from kschedx.input.repository.flux_sources import (
     data_entries_of,
@@ -39,11 +39,9 @@ from kschedx.input.repository.problems import RenderError
 from kschedx.input.repository.tree import IgnoringTree, Tree, join_in_tree
 from kschedx.input.repository.variables import Variables
 from kschedx.model.api.meta import ObjectMeta
-from kschedx.model.ecosystem.custom_resources import text_at
 from kschedx.model.ecosystem.deploy_tools import FLUX
 from kschedx.model.ecosystem.tool_options import FLUX_FORCE
 from kschedx.model.snapshot.admission.filled_keys import may_get_more_keys
-from kschedx.model.snapshot.custom_resources import list_or_empty, mappings_in_list, value_at
 from kschedx.model.snapshot.snapshot import Source
 
 

@@ -10,11 +10,11 @@ fluxcd/pkg kustomize/kustomize_varsub.go.
 from collections.abc import Iterator, Sequence
 from typing import Final
 
+from kschedx.base.nested_values import mapping_or_empty, value_at
 from kschedx.input.files.gitops_objects import VARIABLE_NAME_RULE, Conflict, is_variable_name
-from kschedx.input.repository.builds import Item, Name, is_namespaced, mapping_or_empty
+from kschedx.input.repository.builds import Item, Name, is_namespaced
 from kschedx.input.repository.kustomize import KustomizeBuild
 from kschedx.input.repository.rendering import Rendering
-from kschedx.model.snapshot.custom_resources import value_at
 
 _DECRYPT_ANNOTATION: Final = "kustomize.toolkit.fluxcd.io/decrypt"
 

@@ -16,6 +16,15 @@ import re
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final
 
+from kschedx.base.nested_values import (
+    ABSENT,
+    mapping_or_empty,
+    mappings_in_list,
+    split_path,
+    text_at,
+    value_at,
+    with_value_at,
+)
 from kschedx.base.record import replace
 from kschedx.input.files.unrendered import KUSTOMIZATION_FILES
 from kschedx.input.repository.builds import (
@@ -24,7 +33,6 @@ from kschedx.input.repository.builds import (
     as_json,
     first_mapping,
     items_in,
-    mapping_or_empty,
     strings_in,
 )
 from kschedx.input.repository.charts import VALUES_FILE, Chart, local_chart, remote_chart
@@ -40,14 +48,11 @@ from kschedx.input.repository.flux_sources import (
 )
 from kschedx.input.repository.helm import UNKNOWN_VALUE, HelmBuild
 from kschedx.input.repository.kustomize import as_yaml_documents, kustomize
-from kschedx.input.repository.plain_values import value_in, with_value_at
 from kschedx.input.repository.problems import OutOfReachError, RenderError
 from kschedx.input.repository.programs import ProgramError
 from kschedx.input.repository.tree import ROOT, File
-from kschedx.model.ecosystem.custom_resources import text_at
 from kschedx.model.ecosystem.deploy_tools import FLUX_RELEASE, RELEASE_NAME
 from kschedx.model.ecosystem.tool_options import HELM_HOOK
-from kschedx.model.snapshot.custom_resources import mappings_in_list, split_path, value_at
 from kschedx.model.snapshot.snapshot import Source
 
 _MAX_RELEASE_NAME: Final = 53
@@ -116,7 +121,7 @@ class FluxRelease(HelmBuild, dict=True, kw_only=True):
 
 def _hook_events(item: Item) -> list[str]:
     """Return the events of a Helm hook, such as "pre-install"; empty for any other object."""
-    events = value_in(item.value, _HOOK_ANNOTATION_PATH)
+    events = value_at(item.value, _HOOK_ANNOTATION_PATH, ABSENT)
     return HELM_HOOK.syntax.split_values(events) if isinstance(events, str) else []
 
 

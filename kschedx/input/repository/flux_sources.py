@@ -18,9 +18,10 @@ from collections.abc import Iterator, Mapping, Sequence
 from functools import lru_cache
 from typing import Any, Final
 
+from kschedx.base.nested_values import mapping_or_empty, mappings_in_list, text_at
 from kschedx.base.path_patterns import matches
 from kschedx.base.words import printable
-from kschedx.input.repository.builds import Item, Name, mapping_or_empty, strings_in
+from kschedx.input.repository.builds import Item, Name, strings_in
 from kschedx.input.repository.context import Context
 from kschedx.input.repository.git import repository_name
 from kschedx.input.repository.local_sources import remedy_if_local
@@ -28,8 +29,6 @@ from kschedx.input.repository.plain_values import format_scalar
 from kschedx.input.repository.problems import OutOfReachError, RenderError
 from kschedx.input.repository.source_fields import FIELDS, require_known_fields
 from kschedx.input.repository.tree import ROOT, CopiedTree, IgnoringTree, Tree, join_in_tree
-from kschedx.model.ecosystem.custom_resources import text_at
-from kschedx.model.snapshot.custom_resources import mappings_in_list
 
 FLUX_SYSTEM_SOURCE: Final = "flux-system"
 """The name of the GitRepository that Flux's installation creates.

@@ -10,6 +10,7 @@ from functools import cache
 from typing import Any, Final
 
 from kschedx.base.lazy_regex import lazy_compile
+from kschedx.base.nested_values import text_at
 from kschedx.base.record import replace
 from kschedx.input.files.gitops_objects import Conflict, GitOpsObject
 from kschedx.input.repository.app_projects import Projects, is_project, narrowed_projects
@@ -21,7 +22,6 @@ from kschedx.input.repository.rendering import BuildOutput, Declaration, Renderi
 from kschedx.input.repository.repository import Repository
 from kschedx.input.repository.tree import ROOT, content_of
 from kschedx.input.repository.unknown_values import has_only_defaults
-from kschedx.model.ecosystem.custom_resources import text_at
 
 _PATCHING_FIELD: Final = lazy_compile(rb"\b(patches|components)\"?:")
 

@@ -12,6 +12,7 @@ from functools import lru_cache
 from typing import Any, Final
 
 from kschedx.base.lazy_regex import lazy_compile
+from kschedx.base.nested_values import ABSENT, Address, value_at
 from kschedx.input.files.unrendered import CHART, CHART_FILE
 from kschedx.input.repository.builds import Name, as_json
 from kschedx.input.repository.charts import Chart
@@ -33,7 +34,7 @@ from kschedx.input.repository.go_syntax import (
     tokenize,
 )
 from kschedx.input.repository.helm import HelmBuild
-from kschedx.input.repository.plain_values import format_scalar, value_in
+from kschedx.input.repository.plain_values import format_scalar
 from kschedx.input.repository.problems import (
     EXPAND_IT_YOURSELF,
     NotRenderedError,
@@ -43,7 +44,6 @@ from kschedx.input.repository.problems import (
 )
 from kschedx.input.repository.tree import File
 from kschedx.model.api.release import Release
-from kschedx.model.snapshot.field_path import Address
 from kschedx.model.snapshot.snapshot import Source
 
 Parameters = Mapping[str, Any]
@@ -125,7 +125,7 @@ def _evaluate(
 def looked_up_value(action: Action, parameters: Parameters) -> str | None:
     """Return what an action prints, if it only looks up a parameter with a plain value."""
     address = _address_of(action)
-    value = value_in(parameters, address) if address else None
+    value = value_at(parameters, address, ABSENT) if address else None
     is_plain_number = isinstance(value, int) and abs(value) <= _MAX_PLAIN_NUMBER
     return format_scalar(value) if is_plain_number or isinstance(value, str) else None
 

@@ -12,6 +12,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Final
 
+from kschedx.base.nested_values import mappings_in_list
 from kschedx.base.record import replace
 from kschedx.base.words import join_names, printable
 from kschedx.input.files.manifest_builder import SkippedInput
@@ -29,7 +30,6 @@ from kschedx.input.repository.pruning import (
 )
 from kschedx.input.repository.rendering import BuildOutput, Renderer, Rendering
 from kschedx.input.repository.repository import Repository
-from kschedx.model.snapshot.custom_resources import mappings_in_list
 
 _CLAIM: Final = "PersistentVolumeClaim"
 _KINDS_AT_STAKE: Final = (_CLAIM, "Namespace", "StatefulSet", "Deployment", "DaemonSet")

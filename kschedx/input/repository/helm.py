@@ -17,6 +17,7 @@ from functools import cached_property
 from typing import Any, Final, Self
 
 from kschedx.base.lazy_regex import lazy_compile
+from kschedx.base.nested_values import ABSENT, Address, text_at, value_at, with_value_at
 from kschedx.base.record import replace
 from kschedx.input.files.unrendered import CHART, CHART_FILE
 from kschedx.input.repository.builds import (
@@ -32,7 +33,7 @@ from kschedx.input.repository.builds import (
 from kschedx.input.repository.charts import VALUES_FILE, Chart
 from kschedx.input.repository.downloads import Downloads
 from kschedx.input.repository.generated_values import with_placeholders
-from kschedx.input.repository.plain_values import differences, scalar_addresses, value_in
+from kschedx.input.repository.plain_values import differences, scalar_addresses
 from kschedx.input.repository.problems import (
     UNKNOWN_VARIABLE,
     OutOfReachError,
@@ -58,7 +59,6 @@ from kschedx.input.repository.values_schema import (
 )
 from kschedx.model.api.release import Release
 from kschedx.model.api.served_kinds import served_kinds
-from kschedx.model.ecosystem.custom_resources import text_at
 from kschedx.model.snapshot.snapshot import Source
 
 UNKNOWN_VALUE: Final = "not-known-to-kschedx"
@@ -116,7 +116,7 @@ class HelmBuild(Build, dict=True, kw_only=True):
     """Further options of helm, such as "--set=a=b"."""
     uses_default_values: bool = True
     """Whether the chart's own values.yaml counts."""
-    values_field: tuple[str | int, ...] = ()
+    values_field: Address = ()
     """The field of the HelmRelease or Application in which a fix can set values; may be empty."""
     checks_schema: bool = True
     """Whether the deploy tool validates the values against the chart's values.schema.json."""
@@ -172,10 +172,7 @@ class HelmBuild(Build, dict=True, kw_only=True):
             first_mapping(file, file.repository_path or "values") for file in self.values_files
         ]
         for path, switch in _BOOLEAN_OPTION.findall(" ".join(self.options)):
-            value: Any = switch == "true"
-            for key in reversed(path.split(".")):
-                value = {key: value}
-            layers.append(value)
+            layers.append(with_value_at({}, path, switch == "true"))
         return merge_values(layers)
 
     def render(self, downloads: Downloads) -> list[Item]:
@@ -315,7 +312,9 @@ class HelmBuild(Build, dict=True, kw_only=True):
         if self.may_have_variables:
             values = scalar_addresses(merged := self.merged_values())
             unknown += (
-                list(map(str, each)) for each in values if "${" in str(value_in(merged, each))
+                list(map(str, each))
+                for each in values
+                if "${" in str(value_at(merged, each, ABSENT))
             )
         # A violation can be about a parent of the value, and its path begins within a subchart.
         paths = [f"/{'/'.join(path)}/" for path in unknown]

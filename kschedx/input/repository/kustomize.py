@@ -17,6 +17,7 @@ from pathlib import Path
 from typing import Any, Final
 
 from kschedx.base.lazy_regex import lazy_compile
+from kschedx.base.nested_values import mapping_or_empty, mappings_in_list, text_at
 from kschedx.base.record import field, replace
 from kschedx.base.words import inflect, join_names, printable
 from kschedx.input.files.unrendered import KUSTOMIZATION_FILES, tool_for
@@ -28,7 +29,6 @@ from kschedx.input.repository.builds import (
     first_mapping,
     is_namespaced,
     items_in,
-    mapping_or_empty,
     parse_documents,
 )
 from kschedx.input.repository.downloads import Downloads
@@ -49,8 +49,6 @@ from kschedx.input.repository.programs import (
 )
 from kschedx.input.repository.tree import ROOT, File, Tree, join_in_tree
 from kschedx.input.repository.variables import Variables
-from kschedx.model.ecosystem.custom_resources import text_at
-from kschedx.model.snapshot.custom_resources import mappings_in_list
 from kschedx.model.snapshot.snapshot import Source
 
 _ORIGIN_ANNOTATION: Final = "config.kubernetes.io/origin"

@@ -19,6 +19,7 @@ from typing import Any, Final
 from urllib.parse import parse_qs
 
 from kschedx.base.lazy_regex import lazy_compile
+from kschedx.base.nested_values import list_or_empty, mapping_or_empty, mappings_in_list, text_at
 from kschedx.input.files.kustomization_paths import (
     FILE_FIELDS,
     PLUGIN_FIELDS,
@@ -30,14 +31,7 @@ from kschedx.input.files.kustomization_paths import (
 from kschedx.input.files.sources import ENCRYPTED, is_encrypted
 from kschedx.input.files.unrendered import KUSTOMIZATION, KUSTOMIZATION_FILES
 from kschedx.input.repository.absent_files import AbsentFiles
-from kschedx.input.repository.builds import (
-    BuildGap,
-    Name,
-    as_json,
-    mapping_or_empty,
-    parse_documents,
-    strings_in,
-)
+from kschedx.input.repository.builds import BuildGap, Name, as_json, parse_documents, strings_in
 from kschedx.input.repository.charts import VALUES_FILE, local_chart, remote_chart
 from kschedx.input.repository.downloads import Downloads, RemoteChart
 from kschedx.input.repository.helm import HelmBuild, capability_options
@@ -55,8 +49,6 @@ from kschedx.input.repository.source_fields import (
 )
 from kschedx.input.repository.tree import ROOT, File, Tree, join_in_tree, parent_folder
 from kschedx.model.api.release import Release
-from kschedx.model.ecosystem.custom_resources import text_at
-from kschedx.model.snapshot.custom_resources import list_or_empty, mappings_in_list
 from kschedx.model.snapshot.snapshot import Source
 
 _CHART_GENERATOR: Final = "HelmChartInflationGenerator"

@@ -20,6 +20,7 @@ from itertools import count
 from typing import Final
 
 from kschedx.base.errors import KschedxError
+from kschedx.base.nested_values import mapping_or_empty, text_at
 from kschedx.base.record import replace
 from kschedx.base.words import join_names, printable
 from kschedx.input.files.deployer import Deployer
@@ -38,7 +39,7 @@ from kschedx.input.files.manifests import (
 )
 from kschedx.input.files.sources import ENCRYPTED, Document, to_utf_8
 from kschedx.input.files.unrendered import HELMFILE, VARIABLE, Unrendered
-from kschedx.input.repository.builds import Build, Item, Name, PlainFiles, as_json, mapping_or_empty
+from kschedx.input.repository.builds import Build, Item, Name, PlainFiles, as_json
 from kschedx.input.repository.clusters import ClusterBuilds, shown_name
 from kschedx.input.repository.gitops_objects import gitops_objects_of
 from kschedx.input.repository.helm import HelmBuild
@@ -61,7 +62,7 @@ from kschedx.input.repository.unknown_values import (
     may_lack_values,
     values_files_near,
 )
-from kschedx.model.ecosystem.custom_resources import makes_pods, text_at
+from kschedx.model.ecosystem.custom_resources import makes_pods
 from kschedx.model.ecosystem.deploy_tools import ARGO_CD, ARGO_CD_DELETION, FLUX, FLUX_RELEASE
 from kschedx.model.ecosystem.tool_options import ARGO_CD_SERVER_SIDE
 from kschedx.model.snapshot.snapshot import Source

@@ -10,10 +10,9 @@ import re
 from collections.abc import Mapping
 from typing import Any
 
+from kschedx.base.nested_values import mappings_in_list, text_at
 from kschedx.input.repository.builds import as_json, items_in, strings_in
 from kschedx.input.repository.tree import join_in_tree, parent_folder
-from kschedx.model.ecosystem.custom_resources import text_at
-from kschedx.model.snapshot.custom_resources import mappings_in_list
 
 
 def with_optional_patches(path: str, files: Mapping[str, bytes]) -> bytes:

@@ -17,14 +17,14 @@ from contextlib import suppress
 from typing import Any, Final
 
 from kschedx.base.lazy_regex import lazy_compile
+from kschedx.base.nested_values import ABSENT, Address, value_at
 from kschedx.base.record import Record
 from kschedx.input.repository.builds import Build, Item, Name
 from kschedx.input.repository.clusters import ClusterBuilds, Part
-from kschedx.input.repository.plain_values import format_scalar, value_in
+from kschedx.input.repository.plain_values import format_scalar
 from kschedx.input.repository.problems import NotRenderedError
 from kschedx.input.repository.rendering import BuildOutput, Renderer, Rendering
 from kschedx.input.repository.repository import Repository
-from kschedx.model.snapshot.field_path import Address
 
 FileEdits = Mapping[str, bytes]
 """The new content of each edited file, by its path. Edits are never written to the disk here."""
@@ -135,7 +135,7 @@ class FieldTracer:
             rendering.run(builds)
         items = rendering.outputs.get(subject.part.build_name, BuildOutput()).items
         manifest = next((item.value for item in items if item.name == subject.item.name), None)
-        return value_in(manifest, address)
+        return value_at(manifest, address, ABSENT)
 
     def place_of(
         self, subject: RenderedObject, address: Address, edits: FileEdits

@@ -19,16 +19,19 @@ from functools import cached_property, partial
 from itertools import chain, islice
 from typing import Any, Final
 
+from kschedx.base.nested_values import (
+    ABSENT,
+    Address,
+    list_or_empty,
+    mapping_or_empty,
+    pointer_to,
+    text_at,
+    value_at,
+    with_value_at,
+)
 from kschedx.base.record import Record, replace
 from kschedx.input.files.unrendered import CHART, KUSTOMIZATION
-from kschedx.input.repository.builds import (
-    Build,
-    Item,
-    Name,
-    first_mapping,
-    mapping_or_empty,
-    merge_values,
-)
+from kschedx.input.repository.builds import Build, Item, Name, first_mapping, merge_values
 from kschedx.input.repository.chart_keys import configurable_field, likely_keys
 from kschedx.input.repository.charts import VALUES_FILE
 from kschedx.input.repository.clusters import Part
@@ -36,14 +39,11 @@ from kschedx.input.repository.helm import HelmBuild
 from kschedx.input.repository.kustomize import KustomizeBuild
 from kschedx.input.repository.origins import FieldTracer, FileEdits, RenderedObject
 from kschedx.input.repository.plain_values import (
-    ABSENT,
     NewValue,
     differences,
     format_scalar,
     scalar_addresses,
-    value_in,
     with_json_patch,
-    with_value_at,
 )
 from kschedx.input.repository.problems import NotRenderedError
 from kschedx.input.repository.rendering import BuildOutput, Renderer, Rendering, run_changed_builds
@@ -61,10 +61,7 @@ from kschedx.input.repository.yaml_edits import (
     with_value,
 )
 from kschedx.input.repository.yaml_nodes import documents_of
-from kschedx.model.api.json_patch import Operation, escape_key
-from kschedx.model.ecosystem.custom_resources import text_at
-from kschedx.model.snapshot.custom_resources import list_or_empty
-from kschedx.model.snapshot.field_path import Address
+from kschedx.model.api.json_patch import Operation
 
 _CandidateEdit = tuple[str, str, bool]
 """A file, its new text, and whether the text that is replaced is new since the base."""
@@ -189,7 +186,7 @@ class Patcher:
 
         The file is not parsed, so this also works in a Helm template or in a variable's default.
         """
-        old_value = value_in(subject.item.value, address)
+        old_value = value_at(subject.item.value, address, ABSENT)
         if not (_is_scalar(old_value) and _is_scalar(value)):
             return
         place = self._origins.place_of(subject, address, edits)
@@ -222,8 +219,8 @@ class Patcher:
             old_file = base.file(file) if base else None
         old_text = old_file.content.decode(errors="replace") if old_file else ""
         new_text = self._origins.file_text(file, edits={})
-        old_value = value_in(documents_of(old_text).value, address)
-        new_value = value_in(documents_of(new_text).value, address)
+        old_value = value_at(documents_of(old_text).value, address, ABSENT)
+        new_value = value_at(documents_of(new_text).value, address, ABSENT)
         return base is not None and old_value != new_value
 
     def _assignments(
@@ -276,9 +273,9 @@ class Patcher:
             return
         # A value replaces the defaults and presets of its key, so the whole field is written.
         manifest = subject.item.value
-        field_value = value_in(with_value_at(manifest, address, value), field)
+        field_value = value_at(with_value_at(manifest, address, value), field, ABSENT)
         if field_value is ABSENT:  # a removal is written as an empty value, such as {} or []
-            field_value = type(value_in(manifest, field))()
+            field_value = type(value_at(manifest, field, ABSENT))()
         with suppress(NotRenderedError):
             for key in self._likely_value_keys(subject, build, field):
                 yield from self._assignments_of_key(subject, build, key, field_value, edits)
@@ -347,12 +344,14 @@ def _with_earlier_insertions(change: NewValue, subject: RenderedObject, edited: 
     Each fix was made for the unedited list. Only the base tells the order of all their items.
     """
     address, wanted = change
-    original = value_in(subject.item.value, address)
-    current = value_in(edited, address)
+    original = value_at(subject.item.value, address, ABSENT)
+    current = value_at(edited, address, ABSENT)
     if current == original or not all(isinstance(each, list) for each in (wanted, current)):
         return change
     added = [item for item in current if item not in (*list_or_empty(original), *wanted)]
-    in_base = list_or_empty(value_in(subject.in_base.value, address)) if subject.in_base else []
+    in_base = (
+        list_or_empty(value_at(subject.in_base.value, address, ABSENT)) if subject.in_base else []
+    )
     items = list(wanted)
     for item in added:
         successors = in_base[in_base.index(item) :] if item in in_base else ()
@@ -399,7 +398,7 @@ def _is_as_wanted(
         part, name = key
         # Take the other wanted changes for granted, as far as the edit has made them.
         for address, value in wish.changes_of(part, name):
-            if value_in(after, address) == value:
+            if value_at(after, address, ABSENT) == value:
                 before = with_value_at(before, address, value)
         may_change = key == subject_key or (name.kind, name.name) in wish.companions
         if may_change and _is_same(with_value_at(before, *change), after):
@@ -431,11 +430,11 @@ def _manifests_in(text: str, item: Item) -> Iterator[tuple[Address, Any]]:
     for number in range(len(documents)):
         addresses: list[Address] = [(number,)]
         for list_address, within_item in _NESTED_MANIFESTS:
-            count = len(list_or_empty(value_in(documents, (number, *list_address))))
+            count = len(list_or_empty(value_at(documents, (number, *list_address), ABSENT)))
             for index in reversed(range(count)):  # a later patch overrides an earlier one
                 addresses.append((number, *list_address, index, *within_item))
         for address in addresses:
-            manifest = mapping_or_empty(value_in(documents, address))
+            manifest = mapping_or_empty(value_at(documents, address, ABSENT))
             name = text_at(manifest, "metadata.name")
             # kustomize may have added a prefix or a suffix to the rendered name.
             if manifest.get("kind") == item.name.kind and name and name in item.name.name:
@@ -450,8 +449,8 @@ def _translate_change(manifest: Any, rendered: Any, address: Address, value: Any
     """
     translated: Address = ()
     for depth, step in enumerate(address):
-        item_name = value_in(rendered, (*address[: depth + 1], "name"))
-        written = value_in(manifest, translated)
+        item_name = value_at(rendered, (*address[: depth + 1], "name"), ABSENT)
+        written = value_at(manifest, translated, ABSENT)
         if isinstance(step, int) and isinstance(item_name, str):
             names = [mapping_or_empty(item).get("name") for item in list_or_empty(written)]
             if item_name not in names:
@@ -460,7 +459,7 @@ def _translate_change(manifest: Any, rendered: Any, address: Address, value: Any
             translated += (names.index(item_name),)
         elif isinstance(step, int) and written is ABSENT:
             # A merge patch replaces a list of unnamed items, so it must have the whole list.
-            rendered_list = value_in(rendered, address[:depth])
+            rendered_list = value_at(rendered, address[:depth], ABSENT)
             return translated, with_value_at(rendered_list, address[depth:], value)
         else:
             translated += (step,)
@@ -469,13 +468,13 @@ def _translate_change(manifest: Any, rendered: Any, address: Address, value: Any
 
 def _json_patch_operation(rendered: Any, address: Address, value: Any) -> dict[str, Any]:
     """Return the operation that sets a field of `rendered`, or removes it if `value` is ABSENT."""
-    path = "".join(f"/{escape_key(str(step))}" for step in address)
+    path = pointer_to(address)
     if value is ABSENT:
         return {"op": "remove", "path": path}
     # A JSON patch cannot add below a missing parent, so the parents become part of the value.
-    while value_in(rendered, address[:-1]) is ABSENT:
+    while value_at(rendered, address[:-1], ABSENT) is ABSENT:
         value = with_value_at(None, address[-1:], value)
         address = address[:-1]
         path = path.rpartition("/")[0]
-    operation = "add" if value_in(rendered, address) is ABSENT else "replace"
+    operation = "add" if value_at(rendered, address, ABSENT) is ABSENT else "replace"
     return {"op": operation, "path": path, "value": value}

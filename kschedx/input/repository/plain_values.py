@@ -1,51 +1,27 @@
-"""Reads, changes and compares parsed YAML or JSON: nested dicts, lists and scalars.
+"""Patches and compares manifests and Helm values as their authors wrote them.
 
-An *address* is the tuple of keys and list indexes that leads to a value, such as `("spec",
-"containers", 0, "image")`. No function modifies its arguments.
+Such values lack the API server's defaults, and may have "3" for 3. So these functions are more
+lenient than those of model/api/json_patch.py. No function modifies its arguments.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from typing import Any, Final
+from typing import Any
 
-from kschedx.input.repository.builds import as_json, mapping_or_empty
-from kschedx.model.api.json_patch import Operation, unescape_key
-from kschedx.model.snapshot.custom_resources import list_or_empty
-from kschedx.model.snapshot.field_path import Address
+from kschedx.base.nested_values import (
+    ABSENT,
+    Address,
+    address_of_pointer,
+    list_or_empty,
+    value_at,
+    with_value_at,
+)
+from kschedx.input.repository.builds import as_json
+from kschedx.model.api.json_patch import Operation
 
-ABSENT: Final[Any] = object()
-"""Stands for a value that does not exist. None cannot do that, because it stands for null."""
 NewValue = tuple[Address, Any]
 """An address and its new value, which is ABSENT for a removal."""
-
-
-def value_in(value: Any, address: Address) -> Any:
-    """Return what `value` holds at `address`; ABSENT if it holds nothing there."""
-    for step in address:
-        is_valid_index = isinstance(value, list) and isinstance(step, int) and step < len(value)
-        if not (is_valid_index or (isinstance(value, dict) and step in value)):
-            return ABSENT
-        value = value[step]
-    return value
-
-
-def with_value_at(whole: Any, address: Address, value: Any) -> Any:
-    """Return a copy of `whole` that has `value` at `address`. Missing parents are added.
-
-    If `value` is ABSENT, the entry at `address` is removed.
-    """
-    if not address:
-        return value
-    if value is ABSENT and value_in(whole, address) is ABSENT:
-        return whole
-    step = address[0]
-    child = with_value_at(value_in(whole, address[:1]), address[1:], value)
-    if isinstance(step, str):
-        entries = {**mapping_or_empty(whole), step: child}
-        return {key: entry for key, entry in entries.items() if entry is not ABSENT}
-    items = list_or_empty(whole)
-    return [item for item in (*items[:step], child, *items[step + 1 :]) if item is not ABSENT]
 
 
 def with_json_patch(value: Any, operations: Sequence[Operation]) -> Any:
@@ -59,14 +35,14 @@ def with_json_patch(value: Any, operations: Sequence[Operation]) -> Any:
             continue
         new_value = operation.get("value", ABSENT)
         if operation["op"] == "move":
-            source = _address_of(operation["from"], value)
-            new_value = value_in(value, source)
+            source = address_of_pointer(operation["from"], value)
+            new_value = value_at(value, source, ABSENT)
             value = with_value_at(value, source, ABSENT)
-        address = _address_of(operation["path"], value)
+        address = address_of_pointer(operation["path"], value)
         if operation["op"] in ("add", "move") and isinstance(index := address[-1], int):
             # In a list, these operations insert an item instead of replacing one.
             address = address[:-1]
-            items = list_or_empty(value_in(value, address))
+            items = list_or_empty(value_at(value, address, ABSENT))
             new_value = [*items[:index], new_value, *items[index:]]
         value = with_value_at(value, address, new_value)
     return value
@@ -79,22 +55,8 @@ def patched_addresses(patch: Sequence[Operation], value: Any) -> Iterator[Addres
     """
     for operation in patch:
         if operation["op"] != "test":
-            address = _address_of(operation["path"], value)
+            address = address_of_pointer(operation["path"], value)
             yield address[:-1] if isinstance(address[-1], int) else address
-
-
-def _address_of(pointer: str, manifest: Any) -> Address:
-    """Return the address in `manifest` for a JSON pointer, such as "/spec/tolerations/0"."""
-    address: Address = ()
-    for key in pointer.split("/")[1:]:
-        parent = value_in(manifest, address)
-        if key == "-":  # the position after the last item
-            address += (len(list_or_empty(parent)),)
-        elif key.isdecimal() and not isinstance(parent, dict):
-            address += (int(key),)
-        else:
-            address += (unescape_key(key),)
-    return address
 
 
 def differences(old: Any, new: Any, address: Address = ()) -> Iterator[NewValue]:

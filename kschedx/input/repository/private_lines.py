@@ -16,7 +16,7 @@ from typing import Any, Final
 from kschedx.base.addresses import hide_in_addresses
 from kschedx.base.credentials import without_credentials
 from kschedx.base.lazy_regex import lazy_compile
-from kschedx.model.api.field_paths import leaves_in
+from kschedx.base.nested_values import leaves_in
 
 _KEY: Final = lazy_compile(r"""(?<![^\s{\[,])["']?([\w./-]++)(?:["'] *:|:(?!\S))""")
 """Matches a key of YAML or JSON with its colon."""

@@ -10,11 +10,11 @@ from __future__ import annotations
 
 from typing import Final
 
-from kschedx.input.repository.builds import Item, Name, mapping_or_empty, strings_in
+from kschedx.base.nested_values import mapping_or_empty, text_at, value_at
+from kschedx.input.repository.builds import Item, Name, strings_in
 from kschedx.input.repository.flux import prunes_when_removed
 from kschedx.input.repository.rendering import Rendering
 from kschedx.model.api.meta import ObjectMeta
-from kschedx.model.ecosystem.custom_resources import text_at
 from kschedx.model.ecosystem.deploy_tools import (
     ARGO_CD,
     ARGO_CD_DELETION,
@@ -22,7 +22,6 @@ from kschedx.model.ecosystem.deploy_tools import (
     FLUX_RELEASE,
     DeployTool,
 )
-from kschedx.model.snapshot.custom_resources import value_at
 
 ARGO_CD_KINDS: Final = ("Application", "ApplicationSet")
 _RESOURCES_FINALIZER: Final = "resources-finalizer.argocd.argoproj.io"

@@ -19,10 +19,11 @@ from math import prod
 from typing import Any, Final
 
 from kschedx.base.lazy_regex import lazy_compile
+from kschedx.base.nested_values import mapping_or_empty, mappings_in_list, text_at, value_at
 from kschedx.base.path_patterns import matches
 from kschedx.input.files.unrendered import CHART, CHART_FILE, VARIABLE, tool_for
 from kschedx.input.repository.application_sets import Expansion
-from kschedx.input.repository.builds import Item, mapping_or_empty, strings_in
+from kschedx.input.repository.builds import Item, strings_in
 from kschedx.input.repository.charts import chart_folders, local_chart
 from kschedx.input.repository.context import BuildTools, Context
 from kschedx.input.repository.flux_sources import FLUX_SYSTEM_SOURCE, referenced_name
@@ -32,8 +33,6 @@ from kschedx.input.repository.go_templates import Parameters
 from kschedx.input.repository.kustomize_collector import files_of_kustomization
 from kschedx.input.repository.problems import NotRenderedError
 from kschedx.input.repository.tree import ROOT, File, Tree, content_of, join_in_tree, parent_folder
-from kschedx.model.ecosystem.custom_resources import text_at
-from kschedx.model.snapshot.custom_resources import mappings_in_list, value_at
 
 _ANYTHING: Final = "**"
 _MAX_PATTERNS: Final = 1_000

@@ -23,6 +23,7 @@ from functools import partial
 from itertools import count
 from typing import Any, Final
 
+from kschedx.base.nested_values import mappings_in_list
 from kschedx.base.record import Record, replace
 from kschedx.input.files.sources import ENCRYPTED
 from kschedx.input.repository import application_sets, argo_cd, flux, flux_releases, flux_sources
@@ -40,7 +41,6 @@ from kschedx.input.repository.references import declared_folders, watched_files
 from kschedx.input.repository.source_fields import require_known_fields
 from kschedx.input.repository.tree import Tree
 from kschedx.input.repository.unknown_values import has_only_defaults, with_one_empty_default_filled
-from kschedx.model.snapshot.custom_resources import mappings_in_list
 from kschedx.model.snapshot.snapshot import Source
 
 BUILDS_BY_DECLARATION_KIND: Final[Mapping[str, Callable[[Item, Source, Context], list[Build]]]] = {

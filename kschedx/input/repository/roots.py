@@ -14,6 +14,7 @@ from collections.abc import Hashable, Iterator, Sequence
 from contextlib import suppress
 from typing import Any, Final
 
+from kschedx.base.nested_values import text_at
 from kschedx.base.record import Record, replace
 from kschedx.input.files.manifest_builder import RENDER_IT_YOURSELF
 from kschedx.input.files.sources import MANIFEST_SUFFIXES, Document, is_encrypted
@@ -53,7 +54,6 @@ from kschedx.input.repository.references import (
 )
 from kschedx.input.repository.tree import ROOT, File, Tree, content_of, join_in_tree, parent_folder
 from kschedx.input.repository.unknown_values import ChartWithoutValues
-from kschedx.model.ecosystem.custom_resources import text_at
 from kschedx.model.ecosystem.deploy_tools import RELEASE_NAME
 from kschedx.model.snapshot.snapshot import Source
 

@@ -15,6 +15,7 @@ from functools import cached_property
 from posixpath import basename
 from typing import Final
 
+from kschedx.base.nested_values import text_at
 from kschedx.base.record import Record, replace
 from kschedx.input.files.manifest_builder import SkippedInput
 from kschedx.input.files.manifests import Manifests, find_read_error, mentions_kind_with_pods
@@ -34,7 +35,7 @@ from kschedx.model.api.storage import PersistentVolumeClaim
 from kschedx.model.api.workloads.job import CronJob
 from kschedx.model.api.workloads.replicaset import ReplicaSet, ReplicationController
 from kschedx.model.api.workloads.workload import PodOwner
-from kschedx.model.ecosystem.custom_resources import SECRET_NAMES, makes_pods, text_at
+from kschedx.model.ecosystem.custom_resources import SECRET_NAMES, makes_pods
 from kschedx.model.snapshot.admission.requirements import requirements_of
 from kschedx.model.snapshot.kinds import ROLLED_OUT
 from kschedx.model.snapshot.snapshot import Source

@@ -14,6 +14,7 @@ from itertools import accumulate
 from typing import Final, NamedTuple
 
 from kschedx.base.lazy_regex import lazy_compile
+from kschedx.base.nested_values import value_at
 from kschedx.base.record import Record, replace
 from kschedx.base.words import join_all
 from kschedx.input.repository.builds import first_mapping, merge_values
@@ -23,7 +24,6 @@ from kschedx.input.repository.helm import HelmBuild
 from kschedx.input.repository.rendering import Renderer, Rendering
 from kschedx.input.repository.repository import RenderedRoot
 from kschedx.input.repository.tree import File, content_of
-from kschedx.model.snapshot.custom_resources import value_at
 
 _TEMPLATE: Final = lazy_compile(r"((?:charts/[^/]+/)*)templates/(?!tests?/|NOTES\.txt).*")
 """Matches the path of a template that may deploy something. The group is its subchart's folder."""

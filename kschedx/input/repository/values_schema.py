@@ -11,6 +11,7 @@ from collections.abc import Iterator, Mapping
 from typing import Any, Final
 
 from kschedx.base.lazy_regex import lazy_compile
+from kschedx.base.nested_values import split_pointer
 from kschedx.base.record import Record
 
 SCHEMA_FILE: Final = "values.schema.json"
@@ -99,8 +100,7 @@ def refused_paths(message: str) -> Iterator[tuple[str, ...]]:
     """Yield the path of each value that helm's error refuses, within its chart or subchart."""
     for violation in _VIOLATION.finditer(message):
         if (pointer := violation["pointer"]) is not None:
-            keys = pointer.split("/")[1:]
-            yield tuple(key.replace("~1", "/").replace("~0", "~") for key in keys)
+            yield split_pointer(pointer)
         else:
             yield tuple(violation["dotted"].split("."))
 

@@ -18,12 +18,12 @@ from collections.abc import Iterator
 from typing import Any, Final
 
 from kschedx.base.lazy_regex import lazy_compile
+from kschedx.base.nested_values import ABSENT, Address, with_value_at
 from kschedx.base.record import Record
-from kschedx.input.repository.plain_values import ABSENT, NewValue, with_value_at
+from kschedx.input.repository.plain_values import NewValue
 from kschedx.input.repository.yaml_nodes import YamlNode, documents_of
 from kschedx.model.api.convert import BOOLEAN_WORDS
 from kschedx.model.api.json_patch import insertions
-from kschedx.model.snapshot.field_path import Address
 from kschedx.model.snapshot.yaml_values import resolve_scalar
 
 _PLAIN: Final = lazy_compile(r"[A-Za-z0-9/][\w./%-]*")

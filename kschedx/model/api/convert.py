@@ -16,6 +16,7 @@ from typing import Any, Final
 import msgspec
 import msgspec.inspect as types
 
+from kschedx.base.nested_values import split_pointer
 from kschedx.base.record import Record
 from kschedx.model.api.facts import FACTS_KEY
 from kschedx.model.api.meta import Struct
@@ -100,7 +101,7 @@ def field_types(cls: Any) -> Mapping[str, types.Type]:
 def type_has_field(cls: Any, pointer: str) -> bool:
     """Return whether an API type has the field at a JSON pointer, such as "/spec/replicas"."""
     info = type_info(cls)
-    for key in pointer.split("/")[1:]:
+    for key in split_pointer(pointer):
         if isinstance(info, types.UnionType):
             info = info.types[0]
         if isinstance(info, types.StructType):

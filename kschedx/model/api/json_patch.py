@@ -1,4 +1,4 @@
-"""Computes and applies JSON patches (RFC 6902).
+"""Computes and applies JSON patches (RFC 6902) and merge patches (RFC 7386).
 
 kschedx tries a fix on its own copy of an object. The patch between the object before and after the
 fix is what the user then gets in a `kubectl patch` command. An "API value" is an instance of a
@@ -7,10 +7,13 @@ fix is what the user then gets in a `kubectl patch` command. An "API value" is a
 
 import copy
 from collections.abc import Iterable, Iterator, Mapping
+from functools import reduce
+from operator import getitem
 from typing import Any
 
 import msgspec
 
+from kschedx.base.nested_values import address_of_pointer, escape_key, split_pointer
 from kschedx.model.api.facts import FACTS_KEY
 from kschedx.model.api.meta import ObjectMeta, Struct
 
@@ -126,11 +129,28 @@ def _reorder_items(items: list[Any], after: list[Any], path: str) -> Iterator[Op
             yield {"op": "move", "from": f"{path}/{position}", "path": f"{path}/{index}"}
 
 
+def merge_patch_between(old: Any, new: Any) -> Any:
+    """Return the JSON merge patch that turns `old` into `new`. A null in it removes a field."""
+    if not (isinstance(old, dict) and isinstance(new, dict)):
+        return new
+    changed = (key for key in {**old, **new} if old.get(key) != new.get(key))
+    return {key: merge_patch_between(old.get(key), new.get(key)) for key in changed}
+
+
+def merge_patched(document: Any, patch: Any) -> Any:
+    """Apply a merge patch (RFC 7386), which replaces every list as a whole."""
+    if not isinstance(patch, dict):
+        return patch
+    stored = document if isinstance(document, dict) else {}
+    merged = {key: merge_patched(stored.get(key), value) for key, value in patch.items()}
+    return {key: value for key, value in {**stored, **merged}.items() if value is not None}
+
+
 def as_merge_patch(patch: Iterable[Operation]) -> dict[str, Any] | None:
     """Convert a JSON patch to a merge patch (RFC 7386); None if that might change its effect."""
     merge_patch: dict[str, Any] = {}
     for operation in patch:
-        keys = [unescape_key(key) for key in operation["path"].split("/")[1:]]
+        keys = split_pointer(operation["path"])
         *parent_keys, last_key = keys
         in_list = any(key == "-" or key.isdigit() for key in keys)
         value = operation.get("value")  # None for "remove", and null also removes in a merge patch
@@ -142,16 +162,6 @@ def as_merge_patch(patch: Iterable[Operation]) -> dict[str, Any] | None:
             parent = parent.setdefault(key, {})
         parent[last_key] = value
     return merge_patch
-
-
-def unescape_key(key: str) -> str:
-    """Return the key that a part of a JSON pointer stands for."""
-    return key.replace("~1", "/").replace("~0", "~")
-
-
-def escape_key(key: str) -> str:
-    """Escape a key for a JSON pointer."""
-    return key.replace("~", "~0").replace("/", "~1")
 
 
 def patched_document(document: Any, patch: Iterable[Operation]) -> Any:
@@ -166,17 +176,20 @@ def patched_document(document: Any, patch: Iterable[Operation]) -> Any:
             value = copy.deepcopy(operation.get("value"))
             # A "move" or a "replace" is a removal that is followed by an addition.
             if kind in ("move", "remove", "replace"):
-                parent, key = _locate(document, operation.get("from", operation["path"]))
-                removed = parent.pop(key)
+                *steps, key = address_of_pointer(operation.get("from", operation["path"]), document)
+                parent = reduce(getitem, steps, document)
+                removed = parent[key]
+                del parent[key]
                 if kind == "move":
                     value = removed
             if kind in ("add", "move", "replace"):
-                parent, key = _locate(document, operation["path"])
-                if isinstance(parent, list):
+                *steps, key = address_of_pointer(operation["path"], document)
+                parent = reduce(getitem, steps, document)
+                if isinstance(parent, list) and isinstance(key, int):
                     parent.insert(key, value)
                 else:
                     parent[key] = value
-    except LookupError, ValueError:
+    except LookupError, TypeError, ValueError:
         return None
     return document
 
@@ -202,12 +215,3 @@ def with_facts_of[T: Struct](source: Any, converted: T) -> T:
             if part != new:  # msgspec omits a default only if it is the very same value
                 restored[name] = part
     return msgspec.structs.replace(converted, **restored)
-
-
-def _locate(document: Any, pointer: str) -> tuple[Any, Any]:
-    """Return the object or list that holds the value at a JSON pointer, and the key or index."""
-    name, slash, rest = pointer[1:].partition("/")
-    key: Any = unescape_key(name)
-    if isinstance(document, list):
-        key = len(document) if key == "-" else int(key)  # "-" is the position after the last item
-    return _locate(document[key], slash + rest) if slash else (document, key)

@@ -8,11 +8,11 @@ from typing import Any
 
 import msgspec.inspect as types
 
-from kschedx.model.api.field_paths import Path
+from kschedx.base.nested_values import Address
 from kschedx.model.api.schema import Schema
 
 
-def is_kept_whole(cls: type, schema: Schema, path: Path) -> bool:
+def is_kept_whole(cls: type, schema: Schema, path: Address[str]) -> bool:
     """Return whether the typed form `cls` of an API type has all that its field at `path` can hold.
 
     `schema` is that of the API type.
@@ -22,12 +22,12 @@ def is_kept_whole(cls: type, schema: Schema, path: Path) -> bool:
     return _keeps_all(types.type_info(cls), schema, path)
 
 
-def is_kept(cls: type, path: Path) -> bool:
+def is_kept(cls: type, path: Address[str]) -> bool:
     """Return whether the typed form `cls` has the field at `path`, so that its absence is known."""
     return "annotations" not in path and _has_field(types.type_info(cls), path)
 
 
-def _has_field(info: types.Type, path: Path) -> bool:
+def _has_field(info: types.Type, path: Address[str]) -> bool:
     if not path:
         return True
     match info:
@@ -41,7 +41,7 @@ def _has_field(info: types.Type, path: Path) -> bool:
     return True
 
 
-def _keeps_all(info: types.Type, schema: Schema, path: Path) -> bool:
+def _keeps_all(info: types.Type, schema: Schema, path: Address[str]) -> bool:
     match info:
         case types.UnionType(types=options):
             return all(_keeps_all(option, schema, path) for option in options)

@@ -7,11 +7,9 @@ Upstream: api/networking/v1 (v0.35.4); gateway-api apis/v1 (v1.4).
 
 from collections.abc import Iterator
 
+from kschedx.base.nested_values import Address
 from kschedx.model.api.meta import Object, Struct
 from kschedx.model.api.numbers import Int32
-
-FieldPath = tuple[str | int, ...]
-"""The names and list positions that lead from an object to one of its fields."""
 
 
 class ServiceBackendPort(Struct, frozen=True):
@@ -64,7 +62,7 @@ class IngressSpec(Struct, frozen=True):
 class Ingress(Object, frozen=True, kw_only=True):
     spec: IngressSpec = IngressSpec()
 
-    def backends(self) -> Iterator[tuple[FieldPath, IngressBackend]]:
+    def backends(self) -> Iterator[tuple[Address, IngressBackend]]:
         """Yield each backend, after the path of its field."""
         if self.spec.default_backend is not None:
             yield ("spec", "defaultBackend"), self.spec.default_backend
@@ -101,7 +99,7 @@ class GatewayRoute(Object, frozen=True, kw_only=True):
 
     spec: RouteSpec = RouteSpec()
 
-    def backends(self) -> Iterator[tuple[FieldPath, BackendRef]]:
+    def backends(self) -> Iterator[tuple[Address, BackendRef]]:
         """Yield each backend, after the path of its field."""
         for rule_index, rule in enumerate(self.spec.rules):
             for index, backend in enumerate(rule.backend_refs):

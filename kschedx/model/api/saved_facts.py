@@ -11,8 +11,8 @@ import re
 from typing import Any, Final, Self
 
 from kschedx.base.lazy_regex import lazy_compile
+from kschedx.base.nested_values import Address
 from kschedx.base.record import replace
-from kschedx.model.api.field_paths import Path
 from kschedx.model.api.meta import Struct
 from kschedx.model.api.quantity import Quantity, is_quantity, to_milli
 
@@ -159,7 +159,7 @@ class TemplateFieldChange(Struct, frozen=True):
         return _field_name(self.path)
 
     @property
-    def segments(self) -> Path:
+    def segments(self) -> Address[str]:
         """The path split into its segments, such as ("containers", "[web]", "image")."""
         # The key of a label may have dots, so it is cut off first and stays one segment.
         head, *label_key = re.split(

@@ -10,6 +10,7 @@ from collections.abc import Callable, Mapping
 from enum import Enum, auto
 from typing import Any, Final
 
+from kschedx.base.nested_values import text_at
 from kschedx.base.words import kind_spellings
 
 _MAKE_PODS: Final = {
@@ -180,13 +181,6 @@ def _is_about_pods(value: Any) -> bool:
             return True
         value = list(value.values())
     return isinstance(value, list) and any(map(_is_about_pods, value))
-
-
-def text_at(value: Any, path: str) -> str:
-    """Return the scalar at a path such as "chart.spec.version" as a string, or "" if absent."""
-    for name in path.split("."):
-        value = value.get(name) if isinstance(value, dict) else None
-    return str(value) if isinstance(value, str | int | float) else ""
 
 
 Command = tuple[str, ...]

@@ -10,12 +10,13 @@ The table `OWNER_KINDS` in model/ecosystem/operators.py lists the paths to keep 
 
 import re
 from collections.abc import Callable, Iterator, Mapping
-from functools import cache, lru_cache
+from functools import cache
 from typing import Any, ClassVar, Final
 
 import msgspec
 from msgspec.structs import force_setattr
 
+from kschedx.base.nested_values import split_path, value_at
 from kschedx.model.api.json_patch import as_document
 from kschedx.model.api.meta import Object, Struct
 from kschedx.model.api.numbers import Int32
@@ -114,32 +115,6 @@ class CustomResource(Object, frozen=True, kw_only=True):
     def unreadable_paths(self) -> list[str]:
         """Return the paths of the fields that had the wrong type."""
         return list(_find_unreadable_paths(self.spec, "spec"))
-
-
-@lru_cache(maxsize=4096)
-def split_path(path: str) -> tuple[str, ...]:
-    """Split a path at its dots, except those after a backslash."""
-    return tuple(segment.replace("\\", "") for segment in re.split(r"(?<!\\)\.", path))
-
-
-def value_at(value: Any, path: str) -> Any:
-    """Return what nested dicts and lists hold at a path such as "ports.0.name"; None if nothing."""
-    for segment in split_path(path):
-        if isinstance(value, list) and segment.isdecimal():
-            value = value[int(segment)] if int(segment) < len(value) else None
-        else:
-            value = value.get(segment) if isinstance(value, dict) else None
-    return value
-
-
-def list_or_empty(value: Any) -> list[Any]:
-    """Return `value` if it is a list, and otherwise an empty list."""
-    return value if isinstance(value, list) else []
-
-
-def mappings_in_list(value: Any) -> list[dict[str, Any]]:
-    """Return the items of `value` that are mappings; none if `value` is not a list."""
-    return [each for each in list_or_empty(value) if isinstance(each, dict)]
 
 
 def _define_subclass(group: str, kind: str) -> Any:

@@ -5,6 +5,7 @@ When `kschedx check` reports a problem, it quotes the line at fault. A rule name
 `ManifestField`.
 """
 
+from kschedx.base.nested_values import Address
 from kschedx.base.record import Record
 from kschedx.model.snapshot.snapshot import Source
 
@@ -19,15 +20,11 @@ class Where(Record):
     value: str
 
 
-FieldPath = tuple[str | int | Where, ...]
-"""The keys that lead to a manifest field, such as ("spec", "containers", "image").
+FieldPath = Address[str | int | Where]
+"""A pattern that finds a manifest field, such as ("spec", "containers", "image").
 
 A list needs no index: without one, the first item that has the remaining keys is used.
 """
-
-
-Address = tuple[str | int, ...]
-"""The keys and indexes that lead to exactly one value."""
 
 
 class ManifestField(Record):

@@ -15,6 +15,7 @@ from kschedx.advice.edits.rollback import CorrectChange
 from kschedx.advice.fix import Fix
 from kschedx.base.addresses import hide_in_addresses
 from kschedx.base.errors import KschedxError
+from kschedx.base.nested_values import split_pointer
 from kschedx.base.record import Record
 from kschedx.base.words import CI_COMMAND, has_hidden_characters, printable
 from kschedx.model.api.json_patch import Operation
@@ -129,7 +130,7 @@ def _adapt_to_manifest(patch: Sequence[Operation]) -> tuple[Mapping[str, Any], l
     merge_patch: dict[str, Any] = {}
     operations = list[Operation]()
     for operation in patch:
-        *parents, key = operation["path"].split("/")[1:]
+        *parents, key = split_pointer(operation["path"])
         # In a JSON Pointer, a number is a list index, and "-" is the end of a list.
         is_in_list = any(segment == "-" or segment.isdigit() for segment in (*parents, key))
         if operation["path"].startswith(_DEFAULTED_PATHS) and not is_in_list:

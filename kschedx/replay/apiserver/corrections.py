@@ -8,8 +8,8 @@ one request, that is, to the write of one object.
 from collections.abc import Iterable
 from typing import Any
 
+from kschedx.base.nested_values import Address, with_field, with_item_after
 from kschedx.base.record import Record
-from kschedx.model.api.field_paths import Path, with_field, with_item_after
 from kschedx.model.cluster.wording.references import ObjectName
 
 
@@ -20,11 +20,11 @@ class FieldCorrection(Record):
     """The object that the request writes."""
     line: int = 0
     """The line of the user's script that sends the request."""
-    path: Path = ()
+    path: Address[str] = ()
     """The path of the field. If it is empty, the request is not sent at all."""
     value: Any = None
     """The value to write instead. None leaves the field out."""
-    predecessors: Path | None = None
+    predecessors: Address[str] | None = None
     """For a list item that is restored, the items that were before it, the nearest first."""
 
     def __repr__(self) -> str:

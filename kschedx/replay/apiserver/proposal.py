@@ -6,6 +6,7 @@ to validation as a `Proposal`, together with what is known of the previous versi
 
 from typing import Any, Final, Self
 
+from kschedx.base.nested_values import value_at
 from kschedx.base.record import Record, replace
 from kschedx.model.api.json_patch import as_document
 from kschedx.model.api.meta import Object, with_facts
@@ -20,7 +21,6 @@ from kschedx.model.snapshot.admission.unread_fields import (
     with_unread_fields,
 )
 from kschedx.model.snapshot.allow_list import apply_allow_list
-from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.model.snapshot.kinds import APPLIED_WORKLOADS
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.apiserver.merging.differences import (

@@ -15,6 +15,7 @@ from functools import cache, partial
 from typing import Any, Final, Self
 
 from kschedx.base.errors import KschedxError
+from kschedx.base.nested_values import Address, value_at
 from kschedx.base.record import replace
 from kschedx.model.api.convert import WrongTypeError
 from kschedx.model.api.core import Namespace, Service
@@ -40,7 +41,6 @@ from kschedx.model.snapshot.admission.unread_fields import (
     describe_added_settings,
     with_start_in_template,
 )
-from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.model.snapshot.kinds import APPLIED_WORKLOADS, WORKLOADS
 from kschedx.model.snapshot.snapshot import Snapshot, key_of
 from kschedx.replay.apiserver.dry_runs.earlier_steps import EarlierSteps
@@ -77,7 +77,6 @@ from kschedx.replay.apiserver.validation.preconditions import (
     uid_without_object,
 )
 from kschedx.replay.apiserver.validation.refusals import as_invalid, is_placeholder, problems_of
-from kschedx.replay.apiserver.validation.rules import Segments
 from kschedx.replay.apiserver.write import (
     Deleted,
     DryRunResult,
@@ -332,7 +331,7 @@ class Server:
             if method.tool or was_applied_by_kubectl:
                 yield from dropped_resource_version(named, known.document)
 
-    def _unknown_fields_sent(self, named: RequestedObject, method: WriteMethod) -> set[Segments]:
+    def _unknown_fields_sent(self, named: RequestedObject, method: WriteMethod) -> set[Address]:
         """Return the paths of a manifest's unknown fields, except the nulls that the tool drops."""
         manifest = dict(named.manifest or {})
         known = self._find(named)

@@ -4,7 +4,7 @@ import copy
 import json
 from typing import NamedTuple
 
-from kschedx.model.api.field_paths import field_at, with_field
+from kschedx.base.nested_values import value_at, with_field
 
 NOW = "2026-06-01T12:00:00Z"
 EARLIER = "2026-05-01T12:00:00Z"
@@ -85,7 +85,7 @@ def wrong_value(mistake, draw):
     """Return a slip of the hand, or a name that has nothing to do with the right one."""
     if mistake.value is not None:
         return mistake.value
-    right = field_at(SPEC, mistake.path)
+    right = value_at(SPEC, mistake.path)
     at = draw.randrange(1, len(right) - 1)
     slips = right[:at] + right[at + 1 :], right[:at] + right[at] + right[at:], right + "z"
     return draw.choice([*slips, draw.choice(["legacy", "primary", "other-one"])])
@@ -136,7 +136,7 @@ def _node(name):
 
 def _revision(item, number, replicas, at):
     labels = item["spec"]["template"]["metadata"]["labels"] | {"pod-template-hash": f"v{number}"}
-    template = {"metadata": {"labels": labels}, "spec": field_at(item, POD)}
+    template = {"metadata": {"labels": labels}, "spec": value_at(item, POD)}
     spec = {"replicas": replicas, "selector": {"matchLabels": labels}, "template": template}
     replica_set = _object("apps/v1", "ReplicaSet", f"web-v{number}", spec=spec)
     marks = {"deployment.kubernetes.io/revision": str(number)}
@@ -145,7 +145,7 @@ def _revision(item, number, replicas, at):
 
 
 def _pod(revision, suffix, node, status):
-    metadata, spec = revision["metadata"], field_at(revision, POD) | {"priority": 100}
+    metadata, spec = revision["metadata"], value_at(revision, POD) | {"priority": 100}
     pod = _object("v1", "Pod", f"{metadata['name']}-{suffix}", spec=spec | {"nodeName": node})
     copied = {key: metadata[key] for key in ("labels", "creationTimestamp")}
     return _owned(pod, revision, **copied) | {"status": status}

@@ -11,7 +11,7 @@ import shlex
 
 import pytest
 
-from kschedx.model.api.field_paths import field_at, resolve_path_keys, with_field
+from kschedx.base.nested_values import resolve_path_keys, value_at, with_field
 from kschedx.model.api.json_patch import patched_document
 from kschedx.model.api.validation import format_path
 from tests.changes.detection.mistakes import (
@@ -71,7 +71,7 @@ def test_why_blames_the_field_and_restores_the_change(case):
     screen = ask_about(case.folder, objects, "why", "deploy/web", "-n", "shop").out
 
     facts, _, fixes = screen.partition("  1. ")
-    right = field_at(case.healthy, case.path)
+    right = value_at(case.healthy, case.path)
     assert {str(right), str(case.value)} <= set(re.findall(r"[\w./-]*\w", facts))
     command = next(line for line in fixes.partition("  2. ")[0].splitlines() if " Run " in line)
     *_, kind, _, patch = shlex.split(command)

@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from kschedx.model.api.field_paths import with_field
+from kschedx.base.nested_values import with_field
 from tests.changes.detection.mistakes import CONTAINER, POD, cluster, deployment
 from tests.questions import ask
 

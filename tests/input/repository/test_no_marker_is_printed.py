@@ -12,10 +12,10 @@ from pathlib import Path
 import pytest
 from mcp import Client
 
+from kschedx.base.nested_values import with_field
 from kschedx.cli.agents.mcp_tools import create_server
 from kschedx.cli.arguments.options import AutoscalerOptions, Display, Sources
 from kschedx.cli.sources.rereading import Rereader
-from kschedx.model.api.field_paths import with_field
 from kschedx.model.snapshot.yaml_values import documents
 from tests.input.repository.trees import (
     CLUSTER,

@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 
 from kschedx.advice.edits.rollback import _diff_rows
-from kschedx.model.api.field_paths import items_before, with_field, with_item_after
+from kschedx.base.nested_values import items_before, with_field, with_item_after
 from kschedx.model.api.pod import Container, PodSpec, PodTemplate, Volume
 from kschedx.model.snapshot.yaml_values import documents
 from tests.findings.sets import COMPLETE

@@ -2,7 +2,7 @@
 
 import pytest
 
-from kschedx.input.repository.plain_values import ABSENT
+from kschedx.base.nested_values import ABSENT
 from kschedx.input.repository.yaml_edits import LiteralBlockList, NotEditableError, with_value
 
 EDITS = {

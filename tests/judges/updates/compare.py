@@ -12,8 +12,8 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any, Final
 
+from kschedx.base.nested_values import value_at
 from kschedx.cli.main import run
-from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.replay.apiserver.validation.update_rules import ANY
 from tests.findings.sets import node
 from tests.judges.live.control_plane import ControlPlane, Raw

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from functools import cached_property
 from typing import Any, Final
 
-from kschedx.model.api.field_paths import Path
+from kschedx.base.nested_values import Address
 from kschedx.replay.apiserver.validation.update_rules import ANY
 from tests.judges.live.control_plane import Raw
 from tests.judges.updates.server import ServedKind, read_yaml
@@ -32,7 +32,7 @@ _EMPTY: Final = {"string": "", "integer": 0, "boolean": False, "object": {}}
 @dataclass(frozen=True)
 class Field:
     kind: ServedKind
-    path: Path
+    path: Address[str]
     schema: Raw
     types: tuple[str, ...] = ()
     """The names of the schemas on the way to this field, such as "PodSpec"; "" for a plain one."""
@@ -118,7 +118,7 @@ class Field:
         return _put(Field.root(self.kind), body, self.path, value)
 
 
-def _put(field: Field, present: Any, path: Path, value: Any) -> Any:
+def _put(field: Field, present: Any, path: Address[str], value: Any) -> Any:
     if not path:
         return value
     if not present and field.path:

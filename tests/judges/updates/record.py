@@ -9,7 +9,7 @@ from itertools import permutations
 from pathlib import Path as FilePath
 from typing import Any, Final, NamedTuple
 
-from kschedx.model.api.field_paths import Path
+from kschedx.base.nested_values import Address
 from kschedx.replay.apiserver.validation.update_rules import (
     ALL,
     ANY,
@@ -22,7 +22,7 @@ from tests.judges.updates.fields import Field
 from tests.judges.updates.server import ServedKind, resources_of
 
 Row = tuple[str, ...]
-Votes = dict[Path, dict[str, set[bool]]]
+Votes = dict[Address[str], dict[str, set[bool]]]
 """For each path and action, whether the server has refused it. Both answers may have been given."""
 _EMPTY: Final = frozenset({'""', "0", "false", "{}"})
 _MOSTLY: Final = 2 / 3
@@ -41,11 +41,11 @@ class Walk:
     def __init__(self, kind: ServedKind) -> None:
         self.kind = kind
         self.probes: list[Probe] = []
-        self.maps: set[Path] = set()
-        self.tried: dict[Path, bool] = {}
+        self.maps: set[Address[str]] = set()
+        self.tried: dict[Address[str], bool] = {}
         """For each field, whether two valid objects were found that differ in it."""
         self.created: dict[str, tuple[int, Raw] | None] = {}
-        self.pod_specs: set[Path] = set()
+        self.pod_specs: set[Address[str]] = set()
         self._is_fixed = False
         for number, seed in enumerate(kind.seeds):
             state = state_of(seed, kind)
@@ -75,7 +75,7 @@ class Walk:
             for child in field.children.values():
                 self._walk(seed, child, in_pods=in_pods, whole=whole)
 
-    def is_in_pod(self, path: Path) -> bool:
+    def is_in_pod(self, path: Address[str]) -> bool:
         """Return whether `stored_template` has the defaults of this field."""
         return any(path[: len(spec)] == spec != path for spec in self.pod_specs)
 
@@ -99,11 +99,11 @@ class Walk:
             verdicts.add(code != 200)
         return verdicts
 
-    def observed(self) -> dict[Path, dict[str, set[str]]]:
+    def observed(self) -> dict[Address[str], dict[str, set[str]]]:
         """Return what the server has stored for each field that was "absent" or "empty"."""
-        seen: dict[Path, dict[str, set[str]]] = defaultdict(lambda: defaultdict(set))
+        seen: dict[Address[str], dict[str, set[str]]] = defaultdict(lambda: defaultdict(set))
 
-        def compare(sent: Any, stored: Any, path: Path) -> None:
+        def compare(sent: Any, stored: Any, path: Address[str]) -> None:
             if isinstance(sent, list) and isinstance(stored, list):
                 for pair in zip(sent, stored, strict=False):
                     compare(*pair, (*path, ANY))
@@ -133,9 +133,9 @@ def state_of(body: Raw, kind: ServedKind) -> str:
     return next((state for state in kind.states if is_in_state(body, state)), "")
 
 
-def _stored_form(walk: Walk) -> tuple[UpdateRules, set[Path]]:
+def _stored_form(walk: Walk) -> tuple[UpdateRules, set[Address[str]]]:
     """Return the defaults and the empty values that count, and the fields whose default varies."""
-    defaults: dict[Path, Raw] = defaultdict(dict)
+    defaults: dict[Address[str], Raw] = defaultdict(dict)
     keeps_empty, varying = set(), set()
     for path, seen in walk.observed().items():
         absent = seen["absent"] or {"null"}
@@ -152,8 +152,8 @@ def rows_of(walk: Walk) -> Iterator[Row]:
     """Yield the rows of one kind. Defaults matter only where something is refused."""
     rules, varying = _stored_form(walk)
     defaults = rules.defaults
-    refused: set[Path] = set()
-    voted: set[Path] = set()
+    refused: set[Address[str]] = set()
+    voted: set[Address[str]] = set()
     for state in ("", *walk.kind.states):
         probes = [probe for probe in walk.probes if state_of(probe.old, walk.kind) == state]
         votes = _votes(probes, rules, walk.maps)
@@ -179,11 +179,11 @@ def rows_of(walk: Walk) -> Iterator[Row]:
             yield walk.kind.name, "", ".".join(path), "keeps", "empty"
 
 
-def _matters(path: Path, refused: set[Path]) -> bool:
+def _matters(path: Address[str], refused: set[Address[str]]) -> bool:
     return any(other[: len(path)] == path for other in refused)
 
 
-def _votes(probes: Iterable[Probe], rules: UpdateRules, maps: set[Path]) -> Votes:
+def _votes(probes: Iterable[Probe], rules: UpdateRules, maps: set[Address[str]]) -> Votes:
     """Count a refusal only if one change alone has caused it. An accepted update clears all."""
     votes: Votes = defaultdict(lambda: defaultdict(set))
     for probe in probes:
@@ -193,11 +193,11 @@ def _votes(probes: Iterable[Probe], rules: UpdateRules, maps: set[Path]) -> Vote
     return votes
 
 
-def _actions(old: Raw, new: Raw, maps: set[Path]) -> set[tuple[Path, str]]:
+def _actions(old: Raw, new: Raw, maps: set[Address[str]]) -> set[tuple[Address[str], str]]:
     found = set()
 
-    def note(path: Path, action: str) -> bool:
-        general: Path = ()
+    def note(path: Address[str], action: str) -> bool:
+        general: Address[str] = ()
         for key in path:
             general = (*general, ANY if general in maps or key.startswith("[") else key)
         found.add((general, action))
@@ -207,12 +207,14 @@ def _actions(old: Raw, new: Raw, maps: set[Path]) -> set[tuple[Path, str]]:
     return found
 
 
-def _verdicts_below(votes: Votes, path: Path) -> set[bool]:
+def _verdicts_below(votes: Votes, path: Address[str]) -> set[bool]:
     below = (actions for other, actions in votes.items() if other[: len(path)] == path)
     return {verdict for actions in below for action in actions.values() for verdict in action}
 
 
-def _compress(votes: Votes, path: Path, *, inherited: bool) -> Iterator[tuple[Path, str]]:
+def _compress(
+    votes: Votes, path: Address[str], *, inherited: bool
+) -> Iterator[tuple[Address[str], str]]:
     """Yield the fewest rows that refuse what the server has always refused, and nothing else."""
     verdicts = _verdicts_below(votes, path)
     if len(verdicts) < 2 and path:

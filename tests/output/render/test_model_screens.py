@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from kschedx.model.api.field_paths import with_field
+from kschedx.base.nested_values import with_field
 from kschedx.rows.row import Label
 from tests.case_files import FIXTURES, GOLDENS
 from tests.changes.detection import mistakes

@@ -11,12 +11,12 @@ from functools import cached_property
 from typing import TYPE_CHECKING, Any, Final
 
 from kschedx.advice.remedies.corrections.change_parts import ChangePart
+from kschedx.base.nested_values import Address, is_list_segment, leaves_in
 from kschedx.base.record import Record
 from kschedx.changes.detection import suspects
 from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.verdicts.origin import SuspectField
 from kschedx.changes.verdicts.risk import DoubtCode, Issue, Risk, RiskCode
-from kschedx.model.api.field_paths import Path, is_list_segment, leaves_in
 from kschedx.model.cluster.admission.pod_creation import SecurityRefusal
 from kschedx.model.cluster.startup.start_obstacles import StartObstacle
 from kschedx.model.cluster.wording.references import ObjectName
@@ -117,14 +117,16 @@ class FaultLocation(Record, dict=True):
             for path, _ in leaves_in(part.new_value, part.path)
         )
 
-    def faulty_fields_in(self, manifests: Mapping[ObjectName, Any]) -> Iterator[tuple[Path, Any]]:
+    def faulty_fields_in(
+        self, manifests: Mapping[ObjectName, Any]
+    ) -> Iterator[tuple[Address[str], Any]]:
         """Yield the path and the value of each field at fault that the manifests have."""
         for name in filter(self.has_object, manifests):
             for path, value in leaves_in(manifests[name]):
                 if self._has_field(name, path):
                     yield path, value
 
-    def _has_field(self, name: ObjectName, path: Path) -> bool:
+    def _has_field(self, name: ObjectName, path: Address[str]) -> bool:
         """Return whether `path` in the object `name` is a field at fault, or is inside one."""
         keys = _mapping_keys(path)
         for field in self._suspect_fields:

@@ -17,6 +17,7 @@ from typing import TYPE_CHECKING, Final
 
 from kschedx.advice.remedies.corrections.at_fault import FaultLocation
 from kschedx.advice.remedies.corrections.change_parts import ChangePart
+from kschedx.base.nested_values import leaves_in
 from kschedx.base.record import Record, field
 from kschedx.base.work import Units, charge_ahead
 from kschedx.changes.deploy.kind_roles import KindRole, role_of
@@ -24,7 +25,6 @@ from kschedx.changes.deploy.treatments import Treatment
 from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.verdicts.assessment import Assessment
 from kschedx.changes.verdicts.risk import Doubt, DoubtCode, Issue, Risk, RiskCode, is_about_request
-from kschedx.model.api.field_paths import leaves_in
 from kschedx.model.api.node import Node
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.workloads.workload import RESTARTED_AT, Workload

@@ -16,6 +16,14 @@ from collections.abc import Iterator, Sequence
 from typing import Any, Final, Self
 
 from kschedx.base.addresses import hide_in_addresses
+from kschedx.base.nested_values import (
+    Address,
+    is_list_segment,
+    items_before,
+    leaves_in,
+    value_at,
+    with_field,
+)
 from kschedx.base.record import Record, replace
 from kschedx.base.similar import likely_intended_name
 from kschedx.base.work import Allowance, SearchKind, Units, charge_ahead
@@ -23,14 +31,6 @@ from kschedx.changes.deploy.accounting import without_api_group
 from kschedx.changes.deploy.simulated import SimulatedScript
 from kschedx.changes.deploy.treatments import Treatment, treatment_at
 from kschedx.model.api.convert import WrittenScalar
-from kschedx.model.api.field_paths import (
-    Path,
-    field_at,
-    is_list_segment,
-    items_before,
-    leaves_in,
-    with_field,
-)
 from kschedx.model.api.kept_fields import completed, has_fields, is_kept, is_kept_whole
 from kschedx.model.api.schema import Schema, Value
 from kschedx.model.api.validation import InvalidField, ValidationFault, format_path
@@ -60,7 +60,7 @@ class ChangePart(Record):
     write: Write
     line: int = 0
     """The line of the user's script that sends the request."""
-    path: Path = ()
+    path: Address[str] = ()
     old_value: Any = None
     """The field's value before the change; None if the change adds the field."""
     is_old_known: bool = True
@@ -83,7 +83,7 @@ class ChangePart(Record):
         return without_api_group(name) if name.kind in LINK_END_BY_NAME else name
 
     @property
-    def key(self) -> tuple[ObjectName, int, Path]:
+    def key(self) -> tuple[ObjectName, int, Address[str]]:
         return self.object_name, self.line, self.path
 
     @property
@@ -94,7 +94,7 @@ class ChangePart(Record):
         is_malformed = self.write.validation.is_malformed
         has_unreadable_fields = is_malformed or bool(_unreadable_fields(self.write))
         document = manifest if manifest and has_unreadable_fields else self.write.after.document
-        return field_at(document, self.path) if document else None
+        return value_at(document, self.path) if document else None
 
     @property
     def requoted_value(self) -> Any:
@@ -108,7 +108,7 @@ class ChangePart(Record):
             return requoted
         all_documents = documents(file.text, file.name, as_written=True)
         manifest = next((each.value for each in all_documents if each.line == file.line), None)
-        value = field_at(manifest, self.path)
+        value = value_at(manifest, self.path)
         spelling = value.text if isinstance(value, WrittenScalar) else value
         return spelling if isinstance(spelling, str) else requoted
 
@@ -173,7 +173,7 @@ class ChangePart(Record):
             for mistake in self.write.validation.fields_to_correct
         )
 
-    def schema_at(self, path: Path) -> Schema:
+    def schema_at(self, path: Address[str]) -> Schema:
         """Return the schema of a field of the part's object."""
         schema = schema_in(self.write.after.document)
         for segment in path:
@@ -197,7 +197,7 @@ class ChangePart(Record):
         document = self.write.after.document or dict((named and named.manifest) or {})
         return all(is_safe_to_show(document, *leaf) for leaf in leaves_in(value, self.path))
 
-    def is_only_part_of_old(self, path: Path, value: Any) -> bool:
+    def is_only_part_of_old(self, path: Address[str], value: Any) -> bool:
         """Return whether `value` is the earlier one at `path`, but may lack some of its fields.
 
         That is enough for a simulation, but the user must not be told to write it.
@@ -208,7 +208,7 @@ class ChangePart(Record):
         is_old = value == (self.renamed.old if self.renamed else self.old_value)
         if not (is_old and has_fields(value) and before.known_fields is Knowledge.SNAPSHOT_ONLY):
             return False
-        if field_at(self.write.last_applied, path) is not None:
+        if value_at(self.write.last_applied, path) is not None:
             return False
         return not is_kept_whole(type(before.typed_object), schema_in(before.document), path)
 
@@ -219,7 +219,7 @@ class ChangePart(Record):
             return (restore,)
         return self._restoring(self.renamed.path, self.renamed.old), restore
 
-    def _restoring(self, path: Path, value: Any) -> FieldCorrection:
+    def _restoring(self, path: Address[str], value: Any) -> FieldCorrection:
         """Return the correction that writes an earlier value. A list item gets its earlier place.
 
         The order matters: init containers run in it, and a variable can use only earlier ones.
@@ -265,18 +265,18 @@ class ChangePart(Record):
             allowed = set(re.findall(r"[A-Z][a-z]\w+|\b[A-Z]{3,}", why)) - {str(value)}
             yield refused, likely_intended_name(value, allowed) if isinstance(value, str) else ""
 
-    def subpart_at(self, path: Path) -> Self:
+    def subpart_at(self, path: Address[str]) -> Self:
         """Return the part for a field within this one."""
-        old = field_at(self.old_value, path[len(self.path) :])
+        old = value_at(self.old_value, path[len(self.path) :])
         return self if path == self.path else replace(self, path=path, old_value=old, renamed=None)
 
 
-def path_from_segments(segments: Sequence[str | int]) -> Path:
+def path_from_segments(segments: Sequence[str | int]) -> Address[str]:
     """Return a path in which each index of a list is text, such as "[0]" for 0."""
     return tuple(f"[{segment}]" if isinstance(segment, int) else segment for segment in segments)
 
 
-def _field_name(path: Path) -> str:
+def _field_name(path: Address[str]) -> str:
     """Return the path as text, without the segments that lead to the spec of a pod template."""
     for start in range(len(path)):
         end = start + len(_POD_SPEC_PATH)
@@ -285,7 +285,7 @@ def _field_name(path: Path) -> str:
     return format_path(path)
 
 
-def is_safe_to_show(document: Value, path: Path, value: Any) -> bool:
+def is_safe_to_show(document: Value, path: Address[str], value: Any) -> bool:
     """Return whether the single value at `path` in a manifest cannot be a secret."""
     kind = kind_of_manifest(str(document.get("apiVersion")), str(document.get("kind")))
     # In a kind that kschedx does not read, or reads only for some names, any value may be secret.
@@ -351,10 +351,10 @@ def _split(whole: ChangePart) -> list[ChangePart]:
     return parts
 
 
-def _is_assumed_source(path: Path, write: Write) -> bool:
+def _is_assumed_source(path: Address[str], write: Write) -> bool:
     """Return whether a changed field is only the default of a volume without a known source."""
     documents = write.before.document, write.after.document
-    return path[-1] == "emptyDir" and all(field_at(each, path) is None for each in documents)
+    return path[-1] == "emptyDir" and all(value_at(each, path) is None for each in documents)
 
 
 def _unreadable_fields(write: Write) -> list[InvalidField]:
@@ -379,15 +379,15 @@ def script_parts(run: SimulatedScript) -> list[ChangePart]:
     ]
 
 
-def _changes_within(path: Path, write: Write) -> list[FieldChange]:
+def _changes_within(path: Address[str], write: Write) -> list[FieldChange]:
     return [each for each in write.changes if _is_within(each.path, path)]
 
 
-def _is_within(path: Path, outer: Path) -> bool:
+def _is_within(path: Address[str], outer: Address[str]) -> bool:
     return path[: len(outer)] == outer
 
 
-def _path_of_part(change: FieldChange, write: Write) -> Path:
+def _path_of_part(change: FieldChange, write: Write) -> Address[str]:
     """Return the path of the part that a changed field belongs to.
 
     That is the outermost field that is added, removed or replaced as a whole. For example, all the
@@ -401,8 +401,8 @@ def _path_of_part(change: FieldChange, write: Write) -> Path:
         schema = schema.item_schema if is_list_segment(segment) else schema.field_schema(segment)
         inner_changes = _changes_within(path, write)
         if is_list_segment(segment):
-            old_list = field_at(write.before.document, path[:-1]) or ()
-            new_list = field_at(write.after.document, path[:-1]) or ()
+            old_list = value_at(write.before.document, path[:-1]) or ()
+            new_list = value_at(write.after.document, path[:-1]) or ()
             if not merge_keys and len(old_list) != len(new_list):
                 return path[:-1]  # the indexes have shifted, so the whole list is one part
             # The item is another one if its key changes or, without keys, if its whole value does.
@@ -410,25 +410,25 @@ def _path_of_part(change: FieldChange, write: Write) -> Path:
             if any(inner.path[length:] == identity_path for inner in inner_changes):
                 return path
             # The volume had a source that the input lacks. Without the new one, it would have none.
-            old_item = field_at(write.before.document, path)
+            old_item = value_at(write.before.document, path)
             is_partial = write.before.known_fields is Knowledge.SNAPSHOT_ONLY
             if is_partial and schema.type == "Volume" and set(old_item or ()) == {"name"}:
                 return path
-        is_added = field_at(write.before.document, path) is None and all(
+        is_added = value_at(write.before.document, path) is None and all(
             inner.old is None for inner in inner_changes
         )
-        if is_added or field_at(write.after.document, path) is None:
+        if is_added or value_at(write.after.document, path) is None:
             return path
     return change.path
 
 
-def _old_value(path: Path, write: Write) -> Any:
+def _old_value(path: Address[str], write: Write) -> Any:
     """Return a field's value before the write; None if it had none.
 
     It is the value as the user wrote it, if the stored one only adds to that, as defaults do.
     """
-    stored = field_at(write.before.document, path)
-    written = field_at(write.last_applied, path)
+    stored = value_at(write.before.document, path)
+    written = value_at(write.last_applied, path)
     is_as_written = has_fields(written) and set(leaves_in(written)) <= set(leaves_in(stored))
     if is_as_written and stored is not None:
         return written

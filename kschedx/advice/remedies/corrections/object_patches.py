@@ -13,6 +13,7 @@ from kschedx.advice.edits.rollback import CorrectChange
 from kschedx.advice.kubectl.as_written import ITEM_KEYS
 from kschedx.advice.kubectl.diffs import Diff, changed_keys, diff_of, source_row
 from kschedx.advice.trials.as_printed import PAUSE_SECONDS
+from kschedx.base.nested_values import split_pointer, with_field
 from kschedx.base.record import Record, replace
 from kschedx.changes.deploy.accounting import without_api_group
 from kschedx.changes.deploy.link_ends import document_of_link_end
@@ -20,8 +21,7 @@ from kschedx.changes.deploy.shell.reading import read_script
 from kschedx.changes.deploy.simulated import ScriptRun
 from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.verdicts.repairs import FieldValue
-from kschedx.model.api.field_paths import with_field
-from kschedx.model.api.json_patch import Operation, diff_documents, unescape_key
+from kschedx.model.api.json_patch import Operation, diff_documents
 from kschedx.model.api.meta import Object
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.wording.command_line import NO_COMMAND, CommandLine
@@ -77,7 +77,7 @@ class ObjectPatch(Record):
     def _guarded_operations(self) -> Iterator[Operation]:
         """Yield the operations, with tests that fail if a list's item is no longer at its index."""
         for operation in self.operations:
-            keys = [unescape_key(key) for key in operation["path"].split("/")[1:]]
+            keys = split_pointer(operation["path"])
             if operation["op"] != "add" and any(map(str.isdecimal, keys)):
                 old_value = self.old_document
                 for key in keys:

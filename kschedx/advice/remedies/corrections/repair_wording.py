@@ -24,14 +24,13 @@ from kschedx.advice.remedies.corrections.object_patches import (
 )
 from kschedx.advice.remedies.corrections.wording import rollout_outcome, with_result_rows
 from kschedx.advice.trial import Proof, Trial
+from kschedx.base.nested_values import ABSENT, is_list_segment, resolve_path_keys, value_at
 from kschedx.base.record import Record, replace
 from kschedx.base.words import capitalized, format_count, join_few_names
 from kschedx.changes.deploy.accounting import without_api_group
 from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.verdicts.repairs import FieldValue, Repair
 from kschedx.changes.verdicts.risk import Issue, RiskCode
-from kschedx.input.repository.plain_values import value_in
-from kschedx.model.api.field_paths import field_at, is_list_segment, resolve_path_keys
 from kschedx.model.api.json_patch import diff_documents
 from kschedx.model.api.validation import format_path
 from kschedx.model.cluster.wording.references import ObjectIdentity, ObjectName
@@ -180,11 +179,13 @@ def is_earlier(value: FieldValue, result: ChangeResult) -> bool:
     if not isinstance(value.value, str | int):
         return False
     old_document = stored_version(value.object, result).document
-    if field_at(old_document, value.path) == value.value:
+    if value_at(old_document, value.path) == value.value:
         return True
     # The slip may be in the very field that names a list's item, as in ports[6397].port.
     manifest = manifests_in(result.writes).get(value.object)
-    return bool(value_in(old_document, resolve_path_keys(manifest, value.path)) == value.value)
+    return bool(
+        value_at(old_document, resolve_path_keys(manifest, value.path), ABSENT) == value.value
+    )
 
 
 def untested_instruction(repair: Repair, result: ChangeResult) -> str:

@@ -36,6 +36,7 @@ from kschedx.advice.remedies.corrections.wording import (
     keep_volumes,
 )
 from kschedx.advice.trial import Proof
+from kschedx.base.nested_values import Address, is_list_segment
 from kschedx.base.record import Record, field, replace
 from kschedx.base.work import Allowance, SearchKind, Units, charge_ahead
 from kschedx.changes.deploy.treatments import Treatment
@@ -49,7 +50,6 @@ from kschedx.changes.verdicts.risk import (
     is_about_request,
 )
 from kschedx.model.api.core import Namespace
-from kschedx.model.api.field_paths import Path, is_list_segment
 from kschedx.model.api.node import Node
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.quantity import is_quantity, to_nano
@@ -540,6 +540,6 @@ def _is_same_refused_value(part: ChangePart, other: ChangePart) -> bool:
     return all(next(each.refused_fields(), None) for each in (part, other))
 
 
-def _without_list_items(path: Path) -> Path:
+def _without_list_items(path: Address[str]) -> Address[str]:
     """Return the path without the segments that choose an item of a list."""
     return tuple(segment for segment in path if not is_list_segment(segment))

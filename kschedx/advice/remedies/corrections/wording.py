@@ -21,6 +21,7 @@ from kschedx.advice.remedies.corrections.change_parts import ChangePart
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.advice.trial import Price, Proof, Trial
 from kschedx.base.addresses import hide_in_addresses
+from kschedx.base.nested_values import value_at
 from kschedx.base.record import Record, replace
 from kschedx.base.similar import likely_intended_name
 from kschedx.base.words import capitalized, format_count, inflect, join_few_names, noun_and_names
@@ -30,7 +31,6 @@ from kschedx.changes.verdicts.assessment import Assessment
 from kschedx.changes.verdicts.blamed_part import BlamedPart
 from kschedx.changes.verdicts.risk import Doubt, Issue, Risk, RiskCode, RiskTopic, Verdict
 from kschedx.changes.verdicts.same_risk import grouped_risks, shared_clause
-from kschedx.model.api.field_paths import field_at
 from kschedx.model.api.json_patch import diff_documents
 from kschedx.model.api.storage import PersistentVolume, PersistentVolumeClaim
 from kschedx.model.api.validation import format_path
@@ -122,7 +122,7 @@ class ReplacedPart(Record):
         if not (manifest and part.is_unknown_field and "volumes" in part.path):
             return ""
         corrected = apply_field_corrections(dict(manifest), part.object_name, self.corrections)
-        volume = field_at(corrected, part.path[: part.path.index("volumes") + 2])
+        volume = value_at(corrected, part.path[: part.path.index("volumes") + 2])
         if isinstance(volume, dict) and volume.keys() == {"name"}:
             return f"volume {volume['name']} then has no source, so it is an empty folder"
         return ""
@@ -147,7 +147,7 @@ def _added_volumes(part: ChangePart) -> str:
     volumes = (
         part.new_value if part.path[-1] == "volumes" and isinstance(part.new_value, list) else ()
     )
-    names = [str(field_at(volume, ("name",))) for volume in volumes]
+    names = [str(value_at(volume, ("name",))) for volume in volumes]
     return f"the {noun_and_names('volume', names)}" if names else ""
 
 

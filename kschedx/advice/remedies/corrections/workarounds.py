@@ -22,6 +22,7 @@ from kschedx.advice.remedies.corrections.old_value import keep_old_value
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.advice.trial import Proof
 from kschedx.advice.wording.outcome_rows import recreation_rows
+from kschedx.base.nested_values import value_at
 from kschedx.base.record import Record, replace
 from kschedx.base.words import join_few_names
 from kschedx.changes.deploy.manifests.plan import ApplyPlan, delete_objects, without_pods_of
@@ -47,7 +48,6 @@ from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.cluster.workloads.ownership import replicas_of
 from kschedx.model.ecosystem.tool_options import ARGO_CD_SERVER_SIDE
 from kschedx.model.snapshot.admission.defaults import apply_defaults
-from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.model.snapshot.kinds import BY_NAME
 from kschedx.model.snapshot.snapshot import Snapshot, key_of
 from kschedx.replay.simulate.control_plane import ControlPlane

@@ -19,7 +19,13 @@ from kschedx.diagnosis.kueue.evidence import AdmissionEvidence
 from kschedx.model.api import kueue as api
 from kschedx.model.api.convert import convert
 from kschedx.model.api.core import Namespace
-from kschedx.model.api.json_patch import Operation, apply_patch, as_document, with_facts_of
+from kschedx.model.api.json_patch import (
+    Operation,
+    apply_patch,
+    as_document,
+    merge_patched,
+    with_facts_of,
+)
 from kschedx.model.api.kueue import ClusterQueue
 from kschedx.model.api.meta import Object
 from kschedx.model.api.node import Node
@@ -92,7 +98,7 @@ def patch_change(code: str, message: str, item: Object, patch: Any, *notes: Row)
     kind = BY_TYPE[type(item)]
     if is_merge_patch:
         patch = {"spec": patch}
-        document = _apply_merge_patch(as_document(item), patch)
+        document = merge_patched(as_document(item), patch)
         patched_item = with_facts_of(item, convert(document, type(item)))
     else:
         patched_item = apply_patch(item, patch)
@@ -104,13 +110,6 @@ def patch_change(code: str, message: str, item: Object, patch: Any, *notes: Row)
     target = replace(ObjectIdentity.of(item), kind=kind.kind)
     step = Step(code, message, target, () if is_merge_patch else tuple(patch), command)
     return QueueingChange(step, (patched_item,), item, notes)
-
-
-def _apply_merge_patch(document: Any, patch: Any) -> Any:
-    if not (isinstance(document, dict) and isinstance(patch, dict)):
-        return patch
-    changed = {key: _apply_merge_patch(document.get(key), value) for key, value in patch.items()}
-    return document | changed
 
 
 def flavors_with_paths(queue: api.ClusterQueue) -> Iterator[tuple[str, Any]]:

@@ -8,8 +8,9 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import Final
 
 from kschedx.advice.edits.manual import ManualStep
-from kschedx.advice.kubectl.diffs import Diff, diff_of, field_diff, object_with_path
+from kschedx.advice.kubectl.diffs import Diff, diff_of, field_diff
 from kschedx.advice.remedy_kinds import RemedyKind
+from kschedx.base.nested_values import with_value_at
 from kschedx.base.record import replace
 from kschedx.base.words import capitalized
 from kschedx.model.api import selectors
@@ -141,6 +142,6 @@ def pod_count_diffs(
     if len(fields) == 1:
         return [field_diff(job, f"{path}.{fields[0]}", before, after)], []
     # The number is the product of two fields, as in a JobSet, and the user has to choose both.
-    values = object_with_path(fields[0], "GROUPS") | object_with_path(fields[1], "PODS_PER_GROUP")
+    values = with_value_at({}, fields[0], "GROUPS") | with_value_at({}, fields[1], "PODS_PER_GROUP")
     note = Row(Label.NOTE, f"GROUPS times PODS_PER_GROUP must be at most {after}")
     return [diff_of(job, {}, values, path)], [note]

@@ -10,6 +10,7 @@ Differences: a hook succeeds as soon as its pods have started.
 from collections.abc import Callable, Generator
 from typing import Any, Final
 
+from kschedx.base.nested_values import value_at
 from kschedx.base.record import Record, replace
 from kschedx.changes.deploy.commands import Command, KnownResult, ScriptProgress, WaitFor
 from kschedx.changes.deploy.delete_objects import DeleteObjects
@@ -30,7 +31,6 @@ from kschedx.input.files.hooks import (
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.ecosystem.deploy_tools import HELM
 from kschedx.model.snapshot.admission.field_owners import field_owners
-from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.replay.apiserver.errors import Objection, RefusedError
 from kschedx.replay.apiserver.method import ApplyMode, Verb, WriteMethod
 from kschedx.replay.apiserver.objects.documents import metadata_of

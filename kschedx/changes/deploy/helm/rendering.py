@@ -17,6 +17,7 @@ from functools import cache, cached_property, partial, reduce
 from typing import Any, Final
 
 from kschedx.base.lazy_regex import lazy_compile
+from kschedx.base.nested_values import text_at
 from kschedx.base.record import Record, replace
 from kschedx.changes.deploy.errors import UndecidedError
 from kschedx.changes.deploy.helm.flags import pulling_options, setting_options, with_flags
@@ -46,7 +47,6 @@ from kschedx.input.repository.programs import ProgramError, cleanup_on_signals, 
 from kschedx.input.repository.tree import File
 from kschedx.input.repository.workstation import Workstation
 from kschedx.model.api.release import Release
-from kschedx.model.ecosystem.custom_resources import text_at
 from kschedx.model.snapshot.other_objects import is_custom
 from kschedx.model.snapshot.snapshot import Source
 from kschedx.replay.apiserver.errors import Objection, RefusedError

@@ -11,13 +11,14 @@ from collections.abc import Callable, Mapping, Sequence
 from functools import cached_property
 from typing import Any, Final
 
+from kschedx.base.nested_values import mapping_or_empty, mappings_in_list, value_at
 from kschedx.base.record import Record
 from kschedx.changes.deploy.errors import UndecidedError
 from kschedx.changes.deploy.selection import objects_in_document
 from kschedx.changes.verdicts.doubt_subject import DoubtSubject, Uncertainty
 from kschedx.changes.verdicts.risk import DoubtCode
 from kschedx.input.files.hooks import Hook, HookRules
-from kschedx.input.repository.builds import items_in, mapping_or_empty
+from kschedx.input.repository.builds import items_in
 from kschedx.input.repository.workstation import Workstation
 from kschedx.model.api.meta import Object
 from kschedx.model.cluster.wording.references import ObjectName
@@ -26,7 +27,6 @@ from kschedx.model.ecosystem.deploy_tools import (
     RELEASE_NAME,
     RELEASE_NAMESPACE,
 )
-from kschedx.model.snapshot.custom_resources import mappings_in_list, value_at
 from kschedx.model.snapshot.kinds import Kind
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.apiserver.objects.documents import metadata_of

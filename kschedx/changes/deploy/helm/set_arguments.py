@@ -11,9 +11,9 @@ import re
 from collections.abc import Callable, Iterator
 from typing import Any, Final
 
-from kschedx.input.repository.plain_values import ABSENT, format_scalar, value_in, with_value_at
+from kschedx.base.nested_values import ABSENT, Address, value_at, with_value_at
+from kschedx.input.repository.plain_values import format_scalar
 from kschedx.model.cluster.wording.printed_commands import compact_json
-from kschedx.model.snapshot.field_path import Address
 
 Arguments = tuple[str, ...]
 """Flags and their values in turn, such as ("--set", "a=1", "--set", "b=2")."""
@@ -43,7 +43,7 @@ def ways_to_set(key: Address, value: Any, values: Any, may_print: MayPrint) -> I
     `values` are the chart's current values. No way shows a secret. Which way works depends on how
     the command gives its other values, because Helm ranks flags by their kind, and not by position.
     """
-    single_values = list(_single_values(key, value, value_in(values, key)))
+    single_values = list(_single_values(key, value, value_at(values, key, ABSENT)))
     one_by_one: list[Arguments] = []
     if may_print(key, value):
         for flag in ("--set", "--set-string"):
@@ -54,7 +54,7 @@ def ways_to_set(key: Address, value: Any, values: Any, may_print: MayPrint) -> I
 
     # Helm does not merge lists. So for a key within a list, --set-json sets that whole list.
     json_key = _key_of_outermost_list(key)
-    json_value = _none_if_absent(value_in(with_value_at(values, key, value), json_key))
+    json_value = _none_if_absent(value_at(with_value_at(values, key, value), json_key, ABSENT))
     as_json: Arguments = "--set-json", f"{key_text(json_key)}={compact_json(json_value)}"
     at_once = [as_json] if may_print(json_key, json_value) else []
 
@@ -97,7 +97,7 @@ def _single_values(key: Address, new: Any, old: Any) -> Iterator[tuple[Address, 
     if isinstance(new, dict) and (new or isinstance(old, dict)):
         old_map = old if isinstance(old, dict) else {}
         for name in {**new, **old_map}:
-            yield from _single_values((*key, name), new.get(name), value_in(old, (name,)))
+            yield from _single_values((*key, name), new.get(name), value_at(old, (name,), ABSENT))
     elif isinstance(new, list) and new:
         for index, item in enumerate(new):
             yield from _single_values((*key, index), item, None)

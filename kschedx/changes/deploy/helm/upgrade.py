@@ -15,6 +15,7 @@ from itertools import islice
 from typing import Any, Final
 
 from kschedx.base.errors import KschedxError
+from kschedx.base.nested_values import ABSENT, Address, value_at
 from kschedx.base.record import Record
 from kschedx.changes.deploy.errors import UndecidedError
 from kschedx.changes.deploy.helm.rendering import ChartRenderer
@@ -28,17 +29,14 @@ from kschedx.changes.deploy.helm.set_arguments import (
 )
 from kschedx.input.repository.chart_keys import configurable_field, likely_keys
 from kschedx.input.repository.plain_values import (
-    ABSENT,
     NewValue,
     differences,
     format_scalar,
     scalar_addresses,
-    value_in,
 )
 from kschedx.input.repository.problems import NotRenderedError
 from kschedx.model.api.release import Release
 from kschedx.model.cluster.wording.references import ObjectName
-from kschedx.model.snapshot.field_path import Address
 
 _MAX_OTHER_NAMES: Final = 4
 """How many defaults are tried for a field only because they have its value."""
@@ -146,8 +144,8 @@ class Upgrade(Record, dict=True):
 
         Those whose name has a word of the field's path come first, as probePort for tcpSocket.port.
         """
-        current = value_in(self.manifests()[name], address)
-        wanted = value_in(goal, address)
+        current = value_at(self.manifests()[name], address, ABSENT)
+        wanted = value_at(goal, address, ABSENT)
         if wanted is ABSENT or isinstance(current, bool) or not isinstance(current, str | int):
             return
         words = [segment.lower() for segment in address[-2:] if isinstance(segment, str)]
@@ -160,14 +158,16 @@ class Upgrade(Record, dict=True):
         self, name: ObjectName, address: Address, goal: Any, arguments: Arguments
     ) -> bool:
         manifest = self.manifests(arguments).get(name)
-        differs = any(differences(value_in(manifest, address), value_in(goal, address)))
+        differs = any(
+            differences(value_at(manifest, address, ABSENT), value_at(goal, address, ABSENT))
+        )
         return manifest is not None and not differs
 
     def _likely_settings(self, name: ObjectName, address: Address, goal: Any) -> Iterator[NewValue]:
         """Yield keys with values that may give a field its wanted value, the most likely first."""
         manifest = self.manifests()[name]
-        current = value_in(manifest, address)
-        wanted = value_in(goal, address)
+        current = value_at(manifest, address, ABSENT)
+        wanted = value_at(goal, address, ABSENT)
         is_scalar = list(scalar_addresses(current)) == [()]  # the address () is the value itself
         if is_scalar:
             sources = [self.given_values]
@@ -180,7 +180,7 @@ class Upgrade(Record, dict=True):
         # value replaces the chart's defaults and presets, so the whole field is written.
         if field := configurable_field(address):
             for key in likely_keys(self.values, manifest, field, f"{name.name} {name.kind}"):
-                yield key, value_in(goal, field)
+                yield key, value_at(goal, field, ABSENT)
 
     def _keys_with_value(self, values: Any, scalar: Any, address: Address) -> list[Address]:
         """Return the keys in `values` that equal `scalar`, and so may set the field at `address`.
@@ -197,7 +197,11 @@ class Upgrade(Record, dict=True):
 def _keys_of(values: Any, scalar: Any) -> list[Address]:
     """Return the keys in `values` that have this value."""
     text = format_scalar(scalar)
-    return [key for key in scalar_addresses(values) if format_scalar(value_in(values, key)) == text]
+    return [
+        key
+        for key in scalar_addresses(values)
+        if format_scalar(value_at(values, key, ABSENT)) == text
+    ]
 
 
 def _settings_to_revert(key: Address, new_values: Any, old_values: Any) -> Sequence[NewValue]:
@@ -205,8 +209,8 @@ def _settings_to_revert(key: Address, new_values: Any, old_values: Any) -> Seque
 
     Both include the chart's defaults, so a key that the user had not set gets its old default.
     """
-    new = value_in(new_values, key)
-    old = value_in(old_values, key)
+    new = value_at(new_values, key, ABSENT)
+    old = value_at(old_values, key, ABSENT)
     if isinstance(new, dict) and isinstance(old, dict):
         return list(differences(new, old, key))
     return [(key, old)]

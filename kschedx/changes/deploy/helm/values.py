@@ -12,8 +12,9 @@ import re
 from collections.abc import Iterator
 from typing import Any, Final
 
+from kschedx.base.nested_values import mapping_or_empty
 from kschedx.base.record import Record, replace
-from kschedx.input.repository.builds import first_mapping, mapping_or_empty
+from kschedx.input.repository.builds import first_mapping
 from kschedx.input.repository.downloads import Downloads
 from kschedx.input.repository.helm import HelmBuild
 from kschedx.input.repository.tree import File

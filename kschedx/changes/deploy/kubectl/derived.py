@@ -12,6 +12,7 @@ import re
 from collections.abc import Callable, Iterator
 from typing import Any, Final
 
+from kschedx.base.nested_values import value_at
 from kschedx.changes.deploy.errors import UndecidedError, UnreadableError
 from kschedx.changes.deploy.kubectl.flags import KubectlCall
 from kschedx.changes.deploy.request import Request
@@ -23,7 +24,6 @@ from kschedx.model.api.meta import Object
 from kschedx.model.api.schema import Value
 from kschedx.model.api.workloads.workload import Scalable
 from kschedx.model.cluster.wording.references import ObjectName
-from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.model.snapshot.kinds import BY_TYPE, Kind
 from kschedx.replay.apiserver.errors import Objection, RefusedError
 from kschedx.replay.apiserver.method import Verb

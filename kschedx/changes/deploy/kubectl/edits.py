@@ -12,11 +12,13 @@ from collections.abc import Callable, Mapping, Sequence
 from fnmatch import fnmatchcase
 from typing import Any, Final, NamedTuple
 
+from kschedx.base.nested_values import value_at
 from kschedx.changes.deploy.errors import UndecidedError, UnreadableError
 from kschedx.changes.deploy.kubectl.flags import KubectlCall
 from kschedx.changes.verdicts.doubt_subject import Uncertainty
 from kschedx.changes.verdicts.risk import DoubtCode
 from kschedx.model.api.convert import type_has_field
+from kschedx.model.api.json_patch import merge_patched
 from kschedx.model.api.label_syntax import is_valid_label, label_key_error
 from kschedx.model.api.meta import Object
 from kschedx.model.api.node import NO_EXECUTE, NO_SCHEDULE, PREFER_NO_SCHEDULE, Node
@@ -28,15 +30,9 @@ from kschedx.model.api.workloads.workload import (
     Workload,
 )
 from kschedx.model.cluster.wording.references import ObjectName
-from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.model.snapshot.kinds import BY_TYPE
 from kschedx.replay.apiserver.errors import Objection, RefusalSubject, RefusedError
-from kschedx.replay.apiserver.merging.patches import (
-    PatchError,
-    json_patched,
-    merge_patched,
-    strategically_patched,
-)
+from kschedx.replay.apiserver.merging.patches import PatchError, json_patched, strategically_patched
 from kschedx.replay.apiserver.method import (
     NO_INTENT,
     RolloutIntent,

@@ -15,6 +15,7 @@ from collections.abc import Iterator, Mapping
 from functools import cached_property
 from itertools import product
 
+from kschedx.base.nested_values import value_at
 from kschedx.base.record import Record
 from kschedx.base.words import format_count
 from kschedx.changes.deploy.manifests.sync import Sync
@@ -26,7 +27,6 @@ from kschedx.model.api.workloads.workload import Scalable
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.cluster.workloads.ownership import replicas_of, templates_of
 from kschedx.model.snapshot.admission.field_owners import applying_tool
-from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.model.snapshot.kinds import WORKLOADS
 from kschedx.model.snapshot.snapshot import Snapshot, Source, key_of
 

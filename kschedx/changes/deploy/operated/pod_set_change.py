@@ -14,6 +14,7 @@ from collections.abc import Iterator
 from typing import Any, Final
 
 from kschedx.base.addresses import hide_in_addresses
+from kschedx.base.nested_values import value_at, with_field
 from kschedx.base.record import replace
 from kschedx.model.api.convert import convert
 from kschedx.model.api.json_patch import as_document
@@ -26,7 +27,6 @@ from kschedx.model.cluster.operated.pod_sets import (
     PodSet,
     main_container_index,
     with_placement_of,
-    with_value,
 )
 from kschedx.model.ecosystem.owner_kind import (
     ANTI_AFFINITY,
@@ -36,7 +36,6 @@ from kschedx.model.ecosystem.owner_kind import (
     TOLERATIONS,
     Scalar,
 )
-from kschedx.model.snapshot.custom_resources import value_at
 
 JsonObject = dict[str, Any]
 """A pod spec or a container as plain JSON values."""
@@ -80,9 +79,13 @@ def changed_template(template: PodTemplate, old: PodSet | None, new: PodSet) -> 
                 default := new.resource_part.pod_rules.default_of(setting, in_pod)
             ):
                 old_value = default
-            spec = with_value(spec, setting, _merge_setting(setting, in_pod, old_value, new_value))
+            spec = with_field(
+                spec, setting, _merge_setting(setting, in_pod, old_value, new_value) or None
+            )
     for group in ("containers", "initContainers"):
-        spec = with_value(spec, group, _update_containers(spec.get(group, []), group, old, new))
+        spec = with_field(
+            spec, group, _update_containers(spec.get(group, []), group, old, new) or None
+        )
     labels = template.metadata.labels
     if old is not None and old.all_labels != new.all_labels:
         added_by_others = {key: value for key, value in labels.items() if key not in old.all_labels}
@@ -215,7 +218,7 @@ def _update_containers(
                 old is None
                 and stated.get(RESOURCES) == new.resource_part.pod_rules.default_resources
             ):
-                stated = with_value(stated, RESOURCES, None)  # the manifest states no resources
+                stated = with_field(stated, RESOURCES, None)  # the manifest states no resources
             changed = _update_container(container, before, stated)
             is_main = group == "containers" and index == main_container_index(
                 in_pod, new.resource_part.pod_rules
@@ -259,7 +262,7 @@ def _update_container(container: JsonObject, old: JsonObject | None, new: JsonOb
     else:
         resources_change = new_amounts != _resource_amounts(old)
     if resources_change:
-        container = with_value(container, RESOURCES, new.get(RESOURCES))
+        container = with_field(container, RESOURCES, new.get(RESOURCES) or None)
     image = new.get("image")
     if image and image != (old or {}).get("image"):
         return {**container, "image": image}
@@ -296,7 +299,7 @@ def _with_selected_image(container: JsonObject, old: PodSet | None, new: PodSet)
             version_changes = bool(tag) and not re.search(rf"(?<![0-9.]){version}(?![0-9])", tag)
         if version_changes:
             image = f"{path}{slash}{name}:{new.version}"
-    return with_value(container, "image", image)
+    return dict(with_field(container, "image", image or None))
 
 
 def with_image_like(template: PodTemplate, running: PodTemplate, pod_set: PodSet) -> PodTemplate:

@@ -14,6 +14,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from itertools import islice
 from typing import Final, NamedTuple
 
+from kschedx.base.nested_values import value_at
 from kschedx.base.record import replace
 from kschedx.base.words import join_names
 from kschedx.changes.deploy.kind_roles import KindRole, role_of
@@ -57,7 +58,6 @@ from kschedx.model.cluster.workloads.ownership import (
 )
 from kschedx.model.cluster.workloads.scalers import scaler_of
 from kschedx.model.snapshot.admission.pod_security import SecurityLevel, traits_of
-from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.model.snapshot.events import workloads_lacking_pods
 from kschedx.model.snapshot.kinds import (
     BY_NAME,

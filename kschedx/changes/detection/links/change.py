@@ -9,6 +9,7 @@ from contextlib import suppress
 from functools import cached_property
 from typing import Final, Self
 
+from kschedx.base.nested_values import text_at
 from kschedx.base.record import Record, replace
 from kschedx.changes.deploy.link_ends import changes_by_writes, typed_link_end
 from kschedx.changes.deploy.target import CHANGED
@@ -23,7 +24,7 @@ from kschedx.model.api.pod_links import PodLinks
 from kschedx.model.api.workloads.workload import PodOwner
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.cluster.workloads.ownership import templates_of
-from kschedx.model.ecosystem.custom_resources import makes_pods, text_at
+from kschedx.model.ecosystem.custom_resources import makes_pods
 from kschedx.model.snapshot.admission.pod_links import pod_links_of, with_pod_links
 from kschedx.model.snapshot.admission.unread_fields import with_unread_fields
 from kschedx.model.snapshot.kinds import LINK_END_BY_NAME

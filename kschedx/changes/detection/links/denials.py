@@ -8,6 +8,7 @@ from collections.abc import Iterator, Mapping
 from functools import cached_property
 from typing import Any, NamedTuple
 
+from kschedx.base.nested_values import Address
 from kschedx.base.record import Record
 from kschedx.base.words import join_few_names, noun_and_names
 from kschedx.changes.deploy.accounting import without_api_group
@@ -28,7 +29,6 @@ from kschedx.model.api.meta import LabelSelector
 from kschedx.model.api.network_policies import NetworkPolicy, NetworkPolicyPeer, NetworkPolicyPort
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.wording.references import ObjectName
-from kschedx.model.snapshot.field_path import Address
 
 
 class _Reason(NamedTuple):

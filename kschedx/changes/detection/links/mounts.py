@@ -7,6 +7,7 @@ empty, and what it writes there is lost with the container.
 from collections.abc import Collection, Iterator
 from typing import NamedTuple
 
+from kschedx.base.nested_values import Address, split_pointer, value_at
 from kschedx.base.words import noun_and_names
 from kschedx.changes.detection.links.change import ChangedObject, LinkedChange
 from kschedx.changes.detection.links.cluster import LinkedCluster
@@ -15,7 +16,6 @@ from kschedx.changes.detection.suspects import in_pod
 from kschedx.changes.verdicts.origin import RiskOrigin, SuspectField
 from kschedx.changes.verdicts.repairs import FieldValue, Repair
 from kschedx.changes.verdicts.risk import Doubt, DoubtCode
-from kschedx.model.api.field_paths import Path, field_at
 from kschedx.model.api.meta import Object
 from kschedx.model.api.workloads.workload import PodOwner, Workload
 from kschedx.model.cluster.wording.references import ObjectName
@@ -110,20 +110,20 @@ def _mount_again(workload: ObjectName, volumes: Collection[str], change: LinkedC
     if write is None or workload.kind not in POD_SPEC_PATHS:
         return Repair(action=action)
     old = write.last_applied or write.before.document
-    spec_path = tuple(POD_SPEC_PATHS[workload.kind].split("/")[1:])
+    spec_path = split_pointer(POD_SPEC_PATHS[workload.kind])
     values = []
     for container_path in _container_paths(old, spec_path):
-        if field_at(write.after.document, container_path) is None:
+        if value_at(write.after.document, container_path) is None:
             continue
         for field, key in (("volumeMounts", "mountPath"), ("volumeDevices", "devicePath")):
-            for mount in field_at(old, (*container_path, field)) or ():
+            for mount in value_at(old, (*container_path, field)) or ():
                 if mount.get("name") in volumes:
                     path = *container_path, field, f"[{mount.get(key)}]"
                     values.append(FieldValue(workload, path, mount))
     return Repair(tuple(values), action=action)
 
 
-def _container_paths(document: object, spec_path: Path) -> Iterator[Path]:
+def _container_paths(document: object, spec_path: Address[str]) -> Iterator[Address[str]]:
     for field in ("initContainers", "containers"):
-        for container in field_at(document, (*spec_path, field)) or ():
+        for container in value_at(document, (*spec_path, field)) or ():
             yield *spec_path, field, f"[{container.get('name')}]"

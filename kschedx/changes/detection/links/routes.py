@@ -7,6 +7,7 @@ whose backend does not exist, and its requests then get an error.
 from collections.abc import Collection, Iterator, Sequence
 from typing import Final, NamedTuple
 
+from kschedx.base.nested_values import Address
 from kschedx.base.similar import likely_intended_name
 from kschedx.base.words import inflect, join_few_names
 from kschedx.changes.deploy.accounting import without_api_group
@@ -18,7 +19,7 @@ from kschedx.changes.verdicts.origin import SuspectField
 from kschedx.changes.verdicts.repairs import FieldValue, Repair
 from kschedx.model.api.core import Service, ServicePort
 from kschedx.model.api.meta import Object
-from kschedx.model.api.routes import FieldPath, GatewayRoute, GRPCRoute, HTTPRoute, Ingress
+from kschedx.model.api.routes import GatewayRoute, GRPCRoute, HTTPRoute, Ingress
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.snapshot.field_path import Where
 
@@ -31,8 +32,8 @@ class _Backend(NamedTuple):
 
     service: ObjectName
     port: int | str
-    name_path: FieldPath
-    port_path: FieldPath
+    name_path: Address
+    port_path: Address
 
 
 def _backends(route: Object | None) -> Iterator[_Backend]:
@@ -64,11 +65,11 @@ def _port_for(route: Object, wanted: int | str, service: Service) -> ServicePort
     return matching[0] if matching else None
 
 
-def _end_at(route: Object, path: FieldPath, value: int | str) -> LinkEnd:
+def _end_at(route: Object, path: Address, value: int | str) -> LinkEnd:
     return LinkEnd(ObjectName.of(route), SuspectField(path), value)
 
 
-def _value_at(route: Object, path: FieldPath, value: object) -> FieldValue:
+def _value_at(route: Object, path: Address, value: object) -> FieldValue:
     segments = tuple(f"[{part}]" if isinstance(part, int) else part for part in path)
     return FieldValue(ObjectName.of(route), segments, value)
 

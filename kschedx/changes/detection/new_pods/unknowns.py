@@ -11,6 +11,7 @@ from __future__ import annotations
 from collections.abc import Hashable, Iterator, Sequence
 from typing import TYPE_CHECKING, Final
 
+from kschedx.base.nested_values import text_at, value_at
 from kschedx.base.record import replace
 from kschedx.base.words import inflect, join_names
 from kschedx.changes.deploy.accounting import FieldTreatments, deletion_doubts, without_api_group
@@ -35,10 +36,9 @@ from kschedx.model.cluster.startup.required_objects import required_by_ready_pod
 from kschedx.model.cluster.startup.start_obstacles import StartObstacle
 from kschedx.model.cluster.status.missing_facts import MissingFact, missing_fact
 from kschedx.model.cluster.wording.references import ObjectName
-from kschedx.model.ecosystem.custom_resources import makes_pods, text_at
+from kschedx.model.ecosystem.custom_resources import makes_pods
 from kschedx.model.snapshot.admission.admit import Admission
 from kschedx.model.snapshot.admission.requirements import CONFIG_KINDS, requirements_of
-from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.model.snapshot.kinds import BY_TYPE
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.apiserver.merging.differences import differences

@@ -13,6 +13,7 @@ from collections.abc import Sequence
 from functools import cached_property
 from typing import Final
 
+from kschedx.base.nested_values import value_at
 from kschedx.base.record import Record, replace
 from kschedx.model.api.meta import Object
 from kschedx.model.api.numbers import parse_integer
@@ -30,7 +31,6 @@ from kschedx.model.cluster.workloads.revisions import revisions_of
 from kschedx.model.cluster.workloads.scalers import scaler_of
 from kschedx.model.cluster.workloads.workload_progress import active_pods
 from kschedx.model.snapshot.admission.field_owners import last_applied_manifest
-from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.model.snapshot.managed_fields import writes_in
 from kschedx.model.snapshot.snapshot import Snapshot
 

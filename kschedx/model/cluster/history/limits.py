@@ -9,6 +9,7 @@ from collections.abc import Iterator, Mapping
 from operator import attrgetter
 from typing import Final
 
+from kschedx.base.nested_values import value_at
 from kschedx.base.record import replace
 from kschedx.model.api.core import Namespace
 from kschedx.model.api.meta import Object
@@ -17,7 +18,6 @@ from kschedx.model.api.quantity import Quantity, is_quantity, to_nano
 from kschedx.model.api.saved_facts import LastChange, ManagerWrite
 from kschedx.model.snapshot.admission.field_owners import last_applied_manifest
 from kschedx.model.snapshot.admission.pod_security import ENFORCE_LABEL
-from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.model.snapshot.managed_fields import writes_in
 from kschedx.model.snapshot.snapshot import Original, Snapshot
 

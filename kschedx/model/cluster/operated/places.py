@@ -11,17 +11,13 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Any, Final
 
+from kschedx.base.nested_values import split_path, value_at
 from kschedx.base.record import Record
 from kschedx.model.ecosystem.compared_operators import COMPARED_OPERATORS, OperatorAdditions
 from kschedx.model.ecosystem.operator_pods import POD_RULES
 from kschedx.model.ecosystem.owner_kind import Scalar
 from kschedx.model.ecosystem.pod_rules import PodRules
-from kschedx.model.snapshot.custom_resources import (
-    CustomResource,
-    key_of_items,
-    split_path,
-    value_at,
-)
+from kschedx.model.snapshot.custom_resources import CustomResource, key_of_items
 from kschedx.model.snapshot.field_path import FieldPath, Where
 
 _HERE: Final = "@"

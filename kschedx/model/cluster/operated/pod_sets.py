@@ -17,6 +17,7 @@ import re
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final, Self
 
+from kschedx.base.nested_values import value_at, with_field
 from kschedx.base.record import Record, replace
 from kschedx.model.api.convert import convert
 from kschedx.model.api.meta import LabelSelector, ObjectMeta
@@ -41,7 +42,7 @@ from kschedx.model.ecosystem.owner_kind import (
     Scalar,
 )
 from kschedx.model.ecosystem.pod_rules import PodRules
-from kschedx.model.snapshot.custom_resources import CustomResource, value_at
+from kschedx.model.snapshot.custom_resources import CustomResource
 from kschedx.model.snapshot.field_path import FieldPath, Where
 
 REQUIRED: Final = "requiredDuringSchedulingIgnoredDuringExecution"
@@ -338,7 +339,7 @@ def with_placement_of(places: Sequence[ResourcePart], spec: dict[str, Any]) -> d
         for setting in PLACEMENT:
             if value := place.setting(setting):
                 earlier = value_at(spec, setting) if setting == TOLERATIONS else None
-                spec = with_value(spec, setting, [*earlier, *value] if earlier else value)
+                spec = with_field(spec, setting, [*earlier, *value] if earlier else value)
     return spec
 
 
@@ -390,9 +391,8 @@ def _with_spread(spec: dict[str, Any], key: str, selector: dict[str, Any]) -> di
 def with_node_requirement(spec: dict[str, Any], requirement: dict[str, Any]) -> dict[str, Any]:
     """Return the spec with a requirement added to each term of its required node affinity."""
     terms = value_at(spec, NODE_TERMS) or [{}]
-    return with_value(
-        spec, NODE_TERMS, [_term_with_requirement(term, requirement) for term in terms]
-    )
+    new_terms = [_term_with_requirement(term, requirement) for term in terms]
+    return dict(with_field(spec, NODE_TERMS, new_terms))
 
 
 def _term_with_requirement(term: dict[str, Any], requirement: dict[str, Any]) -> dict[str, Any]:
@@ -468,20 +468,6 @@ def _merge_resources(defaults: dict[str, Any], stated: dict[str, Any]) -> dict[s
     return {side: defaults.get(side, {}) | stated.get(side, {}) for side in ("requests", "limits")}
 
 
-def with_value(document: dict[str, Any], path: str, value: Any) -> dict[str, Any]:
-    """Return a copy of nested dicts with `value` at a dotted path.
-
-    An empty value removes the key, and any parent that is then empty.
-    """
-    key, dot, rest = path.partition(".")
-    if dot:
-        value = with_value(document.get(key, {}), rest, value)
-    result = {**document, key: value}
-    if not value:
-        del result[key]
-    return result
-
-
 def main_container_index(containers: list[dict[str, Any]], rules: PodRules) -> int:
     """Return the position of the main container, such as "postgres"; 0 if none has its name."""
     for index, container in enumerate(containers):
@@ -520,4 +506,4 @@ def _with_anti_affinity(
     is_required = place.value(generated.type_path) in generated.required_type_values
     path = f"{ANTI_AFFINITY}.{REQUIRED if is_required else PREFERRED}"
     entry = term if is_required else {"weight": 100, "podAffinityTerm": term}
-    return with_value(spec, path, [entry, *(value_at(spec, path) or ())])
+    return dict(with_field(spec, path, [entry, *(value_at(spec, path) or ())]))

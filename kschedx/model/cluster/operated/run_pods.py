@@ -13,6 +13,7 @@ from collections import deque
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any, Final
 
+from kschedx.base.nested_values import value_at
 from kschedx.base.record import Record, replace
 from kschedx.model.cluster.operated.places import ResourcePart, places_in, places_of
 from kschedx.model.cluster.operated.pod_requests import default_machine_requests, stated_resources
@@ -31,7 +32,7 @@ from kschedx.model.ecosystem.operators import (
     WORKFLOW_UNMODELLED,
 )
 from kschedx.model.ecosystem.owner_kind import CONTAINERS, RESOURCES, SELECTOR, TOLERATIONS
-from kschedx.model.snapshot.custom_resources import CustomResource, value_at
+from kschedx.model.snapshot.custom_resources import CustomResource
 
 _PRIORITY: Final = "priorityClassName"
 _POD_TYPES: Final = ("container", "script")

@@ -12,10 +12,10 @@ from functools import cached_property
 from typing import Any, Final
 
 from kschedx.base.lazy_regex import lazy_compile
+from kschedx.base.nested_values import Address, leaves_in, value_at
 from kschedx.base.record import Record
 from kschedx.base.similar import likely_intended_name
 from kschedx.model.api.core import ServiceAccount
-from kschedx.model.api.field_paths import Path, field_at, leaves_in
 from kschedx.model.api.meta import Object
 from kschedx.model.api.node import Node
 from kschedx.model.api.pod import Pod
@@ -51,14 +51,14 @@ class NamingField(Record, dict=True):
 
     document: Any
     """An object or a pod spec, as plain dicts and lists."""
-    path: Path
+    path: Address[str]
     """The steps from the top of `document` to the value."""
     namespace: str
     cluster: Snapshot
 
     @property
     def value(self) -> str:
-        return str(field_at(self.document, self.path))
+        return str(value_at(self.document, self.path))
 
     @cached_property
     def _valid_values(self) -> set[str] | None:
@@ -74,7 +74,7 @@ class NamingField(Record, dict=True):
         """Whether the field should name something, but its value matches nothing that is known."""
         return self._valid_values is not None and self.value not in self._valid_values
 
-    def correction(self) -> tuple[Path, str] | None:
+    def correction(self) -> tuple[Address[str], str] | None:
         """Return the path and the value that were probably meant.
 
         The path differs from `self.path` if the mistake is in a label's key. Return None if the
@@ -97,7 +97,7 @@ class NamingField(Record, dict=True):
             return None
         return self.path, intended
 
-    def _correct_label_key(self) -> tuple[Path, str] | None:
+    def _correct_label_key(self) -> tuple[Address[str], str] | None:
         """For a label key that nothing has, look for a similar key that has the field's value."""
         kind: type[Object] = Node if self.path[-2] == "nodeSelector" else Pod
         keys_with_value: set[str] = set()
@@ -133,7 +133,7 @@ class NamingField(Record, dict=True):
 
         For `tolerations[0].value`, the key "key" gives `tolerations[0].key`.
         """
-        return field_at(self.document, (*self.path[:-levels], key))
+        return value_at(self.document, (*self.path[:-levels], key))
 
     def objects_of_kind(self, kind: type[Object]) -> Iterable[Any]:
         """Return the objects of a kind that the document can refer to."""

@@ -23,6 +23,7 @@ from enum import Enum
 from functools import cached_property
 from typing import Final
 
+from kschedx.base.nested_values import items_at
 from kschedx.base.record import Record, replace
 from kschedx.model.api.core import ConfigMap, ServiceAccount
 from kschedx.model.api.meta import Object
@@ -42,7 +43,6 @@ from kschedx.model.ecosystem.secret_drivers import SECRET_MAKING_DRIVERS
 from kschedx.model.snapshot.admission.requirements import (
     binary_keys_in,
     data_keys_in,
-    items_at,
     requirements_of,
 )
 from kschedx.model.snapshot.admission.start_settings import start_settings_of

@@ -16,6 +16,7 @@ from kschedx.base.addresses import hide_in_addresses
 from kschedx.base.caching import cached_for_last
 from kschedx.base.credentials import without_credentials
 from kschedx.base.lazy_regex import lazy_compile
+from kschedx.base.nested_values import value_at
 from kschedx.base.record import replace
 from kschedx.model.api.json_patch import as_document
 from kschedx.model.api.meta import with_facts
@@ -34,7 +35,6 @@ from kschedx.model.api.workloads.workload import (
 )
 from kschedx.model.cluster.views.cluster_view import ClusterView
 from kschedx.model.cluster.workloads.ownership import Owner, owner_of, pods_by_owner, pods_of
-from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.model.snapshot.kinds import ROLLED_OUT
 from kschedx.model.snapshot.snapshot import Snapshot, key_of
 

@@ -9,6 +9,7 @@ its revision in a fact, by which the simulated controllers find it.
 from functools import partial
 
 from kschedx.base.caching import cached_for_last
+from kschedx.base.nested_values import value_at
 from kschedx.model.api.change import as_revision, fingerprint
 from kschedx.model.api.facts import RestoredRevision
 from kschedx.model.api.json_patch import as_document
@@ -30,7 +31,6 @@ from kschedx.model.snapshot.admission.unread_fields import (
 )
 from kschedx.model.snapshot.admission.unsaved_fields import digest_of_unsaved_fields
 from kschedx.model.snapshot.allow_list import apply_allow_list, apply_older_allow_list
-from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.model.snapshot.kinds import ROLLED_OUT
 from kschedx.model.snapshot.snapshot import Snapshot, key_of
 

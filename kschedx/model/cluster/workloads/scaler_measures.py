@@ -11,6 +11,7 @@ pkg/controller/podautoscaler/metrics for the utilization of a request.
 from collections.abc import Iterator
 from typing import Any, Final
 
+from kschedx.base.nested_values import list_or_empty, value_at
 from kschedx.base.record import replace
 from kschedx.model.api.horizontal_autoscaler import HorizontalPodAutoscaler
 from kschedx.model.api.quantity import CPU, is_quantity, scheduler_amount
@@ -18,7 +19,6 @@ from kschedx.model.api.saved_facts import AVERAGE, UTILIZATION, Measure, ScalerS
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.workloads.ownership import pods_of
 from kschedx.model.cluster.workloads.use import use_of
-from kschedx.model.snapshot.custom_resources import list_or_empty, value_at
 from kschedx.model.snapshot.snapshot import Snapshot
 
 _NAME_PATHS: Final = {

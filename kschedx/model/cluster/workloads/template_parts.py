@@ -12,11 +12,11 @@ from collections.abc import Iterator, Mapping, Sequence
 from functools import cached_property
 from typing import Any, Final, Self
 
+from kschedx.base.nested_values import Address, items_at, value_at, with_field
 from kschedx.base.record import Record, field
 from kschedx.model.api.change import as_revision
 from kschedx.model.api.convert import convert
 from kschedx.model.api.facts import ObjectFacts
-from kschedx.model.api.field_paths import Path, field_at, with_field
 from kschedx.model.api.json_patch import as_document
 from kschedx.model.api.meta import Object, with_facts
 from kschedx.model.api.pod import PodTemplate
@@ -42,7 +42,7 @@ _SCHEDULING_FIELDS: Final = frozenset(each.name for each in fields_without(Trait
 class TemplatePart(Record):
     """Changed fields of a pod template that belong together."""
 
-    paths: tuple[Path, ...]
+    paths: tuple[Address[str], ...]
     """The fields, from the top of the template. The first is the main one."""
     volume: str = ""
     """The name of the volume that the part is about. Its mounts then belong to the part too."""
@@ -74,7 +74,7 @@ class TemplateChange(Record, dict=True):
     @classmethod
     def of_values(cls, item: Workload, before: Any, after: Any) -> Self | None:
         """Compare two templates with all their fields; None if either of them is not known."""
-        are_known = all(field_at(values, ("spec", "containers")) for values in (before, after))
+        are_known = all(value_at(values, ("spec", "containers")) for values in (before, after))
         return cls(item, before, after) if are_known and _has_one_template(item) else None
 
     @classmethod
@@ -128,8 +128,8 @@ class TemplateChange(Record, dict=True):
         yield from (TemplatePart((("metadata", name),)) for name in ("labels", "annotations"))
         yield from (TemplatePart(((_UNREAD, key),)) for key in self._keys_at((_UNREAD,)))
 
-    def _container_parts(self, path: Path) -> Iterator[TemplatePart]:
-        if field_at(self.before, path) is None or field_at(self.after, path) is None:
+    def _container_parts(self, path: Address[str]) -> Iterator[TemplatePart]:
+        if value_at(self.before, path) is None or value_at(self.after, path) is None:
             yield TemplatePart((path,))
             return
         requests, limits = ((*path, "resources", side) for side in ("requests", "limits"))
@@ -139,18 +139,18 @@ class TemplateChange(Record, dict=True):
             if name not in ("resources", *_MOUNT_LISTS):
                 yield TemplatePart(((*path, name),))
 
-    def _keys_at(self, path: Path) -> list[str]:
+    def _keys_at(self, path: Address[str]) -> list[str]:
         """Return the keys that a mapping has before or after the change."""
-        mappings = (field_at(values, path) for values in (self.before, self.after))
+        mappings = (value_at(values, path) for values in (self.before, self.after))
         return sorted({key for each in mappings if isinstance(each, Mapping) for key in each})
 
-    def _names_at(self, path: Path) -> list[str]:
+    def _names_at(self, path: Address[str]) -> list[str]:
         """Return the names of the items that a list has before or after the change."""
-        items = (*_items_at(self.before, path), *_items_at(self.after, path))
+        items = (*items_at(self.before, path), *items_at(self.after, path))
         return list(dict.fromkeys(str(item.get("name")) for item in items))
 
     def is_added(self, part: TemplatePart) -> bool:
-        return all(field_at(self.before, path) is None for path in part.paths)
+        return all(value_at(self.before, path) is None for path in part.paths)
 
     def changes_in(self, part: TemplatePart) -> tuple[TemplateFieldChange, ...]:
         """Return the single values that a part changes. Those that may be secret are hidden."""
@@ -161,7 +161,7 @@ class TemplateChange(Record, dict=True):
         values = self.after
         for part in parts:
             for path in part.paths:
-                if (old := field_at(self.before, path)) != field_at(values, path):
+                if (old := value_at(self.before, path)) != value_at(values, path):
                     values = with_field(values, path, old)
             if part.volume:
                 values = self._with_earlier_mounts(values, part.volume)
@@ -169,12 +169,12 @@ class TemplateChange(Record, dict=True):
 
     def _with_earlier_mounts(self, values: Value, volume: str) -> Value:
         for group in _CONTAINER_LISTS:
-            for container in _items_at(values, ("spec", group)):
+            for container in items_at(values, ("spec", group)):
                 for name in _MOUNT_LISTS:
                     path = ("spec", group, f"[{container.get('name')}]", name)
-                    mounts = _items_at(values, path)
+                    mounts = items_at(values, path)
                     now = [mount for mount in mounts if mount.get("name") == volume]
-                    old = [m for m in _items_at(self.before, path) if m.get("name") == volume]
+                    old = [m for m in items_at(self.before, path) if m.get("name") == volume]
                     if old != now:
                         others = [mount for mount in mounts if mount not in now]
                         values = with_field(values, path, [*others, *old] or None)
@@ -192,18 +192,13 @@ class TemplateChange(Record, dict=True):
         item = self.workload.with_template(with_facts(template, facts))
         if self.has_all_fields:
             return with_unread_fields(item, {"spec": {"template": values}})
-        account = field_at(values, ("spec", _ACCOUNT_FIELDS[0]))
+        account = value_at(values, ("spec", _ACCOUNT_FIELDS[0]))
         return UnreadFields(service_account=account, **values.get(_UNREAD, {})).set_on(item)
 
 
 def _has_one_template(item: Workload) -> bool:
     """Return whether all pods come from one template, unlike those of many an operator."""
     return len(item.templates) == 1 and not (item.direct_pod_owners or item.named_pods)
-
-
-def _items_at(values: Value, path: Path) -> list[Value]:
-    items = field_at(values, path)
-    return [item for item in items if isinstance(item, dict)] if isinstance(items, list) else []
 
 
 def _as_values(template: PodTemplate, unread: Mapping[str, Any]) -> Value:

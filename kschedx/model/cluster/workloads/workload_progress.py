@@ -9,6 +9,7 @@ for the answer, such as "it wants 3 pods, and 3 exist".
 from collections.abc import Iterable, Sequence
 from typing import Final
 
+from kschedx.base.nested_values import value_at
 from kschedx.base.words import format_count, inflect, join_few_names
 from kschedx.model.api.event import Event
 from kschedx.model.api.meta import Object
@@ -24,7 +25,6 @@ from kschedx.model.cluster.status.health import fault_of
 from kschedx.model.cluster.storage.claims import storage_class_name
 from kschedx.model.cluster.views.cluster_view import ClusterView
 from kschedx.model.cluster.workloads.revisions import is_of_revision, revisions_of, template_facts
-from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.model.snapshot.kinds import BY_TYPE
 from kschedx.model.snapshot.other_objects import seen_generation
 from kschedx.model.snapshot.snapshot import Snapshot, key_of

@@ -13,11 +13,10 @@ from collections.abc import Iterator, Mapping
 from typing import Final
 
 from kschedx.base.lazy_regex import lazy_compile
+from kschedx.base.nested_values import items_at, value_at
 from kschedx.base.record import replace
 from kschedx.model.api.pod_links import AddressForm, ServiceAddress
 from kschedx.model.api.schema import Value
-from kschedx.model.snapshot.admission.requirements import items_at
-from kschedx.model.snapshot.custom_resources import value_at
 
 MAX_PORT: Final = 65535
 _MAX_EXPANDED_LENGTH: Final = 100_000

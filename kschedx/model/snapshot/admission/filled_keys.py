@@ -7,9 +7,8 @@ the key may well find it in the cluster.
 from collections.abc import Iterable
 from typing import Any, Final
 
-from kschedx.model.ecosystem.custom_resources import text_at
+from kschedx.base.nested_values import text_at, value_at
 from kschedx.model.snapshot.admission.requirements import data_keys_in
-from kschedx.model.snapshot.custom_resources import value_at
 
 _WORDS_OF_FILLING_CONTROLLERS: Final = (
     "generat",  # secret-generator.v1.mittwald.de/autogenerate

@@ -9,6 +9,7 @@ from typing import Any, Final
 
 from kschedx.base.caching import cached_for_last
 from kschedx.base.lazy_regex import lazy_compile
+from kschedx.base.nested_values import items_at, value_at
 from kschedx.base.record import replace
 from kschedx.model.api.meta import Object, with_facts
 from kschedx.model.api.pod_links import PodLinks
@@ -16,8 +17,7 @@ from kschedx.model.api.schema import Value
 from kschedx.model.snapshot.admission.addresses import MAX_PORT, addresses_in, arguments_in
 from kschedx.model.snapshot.admission.field_owners import LAST_APPLIED
 from kschedx.model.snapshot.admission.pod_security import template_in
-from kschedx.model.snapshot.admission.requirements import items_at, mounts_in
-from kschedx.model.snapshot.custom_resources import value_at
+from kschedx.model.snapshot.admission.requirements import mounts_in
 from kschedx.model.snapshot.snapshot import Snapshot, key_of
 
 _NUMBER: Final = lazy_compile(r"(?:(?<![a-z0-9])|(?<=-p))(?<!\d\.)(\d{1,5})(?![a-z0-9]|\.\d)")

@@ -15,6 +15,7 @@ from collections.abc import Iterator
 from functools import lru_cache
 from typing import Any, Final, Self
 
+from kschedx.base.nested_values import value_at
 from kschedx.base.record import Record
 from kschedx.model.api.core import Namespace
 from kschedx.model.api.meta import Object
@@ -22,7 +23,6 @@ from kschedx.model.api.pod import Pod
 from kschedx.model.api.release import Release
 from kschedx.model.api.workloads.job import CronJob
 from kschedx.model.api.workloads.revision import ControllerRevision
-from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.model.snapshot.snapshot import Snapshot
 
 Traits = frozenset[tuple[str, str]]

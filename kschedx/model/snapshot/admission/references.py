@@ -8,13 +8,12 @@ from collections.abc import Collection, Iterator
 from typing import Any, Final
 
 from kschedx.base.lazy_regex import lazy_compile
+from kschedx.base.nested_values import escape_key, split_pointer, value_at, with_value_at
 from kschedx.base.record import replace
-from kschedx.model.api.json_patch import escape_key
 from kschedx.model.api.meta import Object, with_facts
 from kschedx.model.api.saved_facts import Reference, RequiredObject
 from kschedx.model.snapshot.admission.pod_security import template_in
 from kschedx.model.snapshot.admission.requirements import CONFIG_POINTERS, requirements_of
-from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.model.snapshot.snapshot import Snapshot, key_of
 
 _REFERENCE: Final = lazy_compile(f"/({'|'.join(CONFIG_POINTERS.values())})$")
@@ -52,11 +51,8 @@ def as_sparse_document(references: Collection[Reference], spec_pointer: str) -> 
     """Return a document with only these fields, in which a list is a mapping by its indexes."""
     document: dict[str, Any] = {}
     for reference in references:
-        *parents, field = f"{spec_pointer}{reference.pointer}".split("/")[1:]
-        parent = document
-        for name in parents:
-            parent = parent.setdefault(name, {})
-        parent[field] = reference.value
+        keys = split_pointer(f"{spec_pointer}{reference.pointer}")
+        document = with_value_at(document, keys, reference.value)
     return document
 
 

@@ -12,12 +12,12 @@ Differences: a volume that no container mounts is left out, because a kubelet sk
 from collections.abc import Collection, Iterator
 from typing import Any, Final
 
+from kschedx.base.nested_values import items_at, value_at
 from kschedx.model.api.core import ServiceAccount
 from kschedx.model.api.meta import Object
 from kschedx.model.api.saved_facts import RequiredObject
 from kschedx.model.api.schema import Value
 from kschedx.model.snapshot.admission.pod_security import template_in
-from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.model.snapshot.snapshot import Snapshot
 
 CONFIG_KINDS: Final = ("ConfigMap", "Secret")
@@ -118,12 +118,6 @@ def _references(spec: Any, volumes: list[Value], field_name: str) -> Iterator[An
             yield source.get(field_name)
         if field_name == "secret":
             yield from (value_at(volume, path) for path in _DRIVER_SECRET_PATHS)
-
-
-def items_at(value: Any, path: str) -> list[Value]:
-    """Return the objects in the list at a path; none if anything else is there."""
-    items = value_at(value, path)
-    return [item for item in items if isinstance(item, dict)] if isinstance(items, list) else []
 
 
 def requirements_of(item: Object, snapshot: Snapshot) -> tuple[RequiredObject, ...] | None:

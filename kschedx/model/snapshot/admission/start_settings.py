@@ -10,6 +10,7 @@ import re
 from collections.abc import Collection, Iterator
 from typing import Any, Final
 
+from kschedx.base.nested_values import items_at, value_at
 from kschedx.base.record import replace
 from kschedx.model.api.convert import WrongTypeError, convert
 from kschedx.model.api.meta import Object
@@ -21,12 +22,7 @@ from kschedx.model.api.saved_facts import (
 from kschedx.model.api.schema import Value
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.snapshot.admission.pod_security import template_in
-from kschedx.model.snapshot.admission.requirements import (
-    config_map_keys_in_env,
-    items_at,
-    mounts_in,
-)
-from kschedx.model.snapshot.custom_resources import value_at
+from kschedx.model.snapshot.admission.requirements import config_map_keys_in_env, mounts_in
 from kschedx.model.snapshot.snapshot import Snapshot
 
 _VARIABLE: Final = r"\$\$|\$\(([^)]*)\)"

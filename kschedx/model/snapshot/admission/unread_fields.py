@@ -14,6 +14,7 @@ from collections.abc import Iterator
 from functools import cache
 from typing import Any, Self
 
+from kschedx.base.nested_values import items_at, value_at
 from kschedx.base.record import Record, asdict, replace
 from kschedx.base.words import join_few_names, printable
 from kschedx.model.api.core import ServiceAccount
@@ -33,9 +34,8 @@ from kschedx.model.snapshot.admission.pod_security import (
     traits_in,
     traits_of,
 )
-from kschedx.model.snapshot.admission.requirements import items_at, requirements_in, requirements_of
+from kschedx.model.snapshot.admission.requirements import requirements_in, requirements_of
 from kschedx.model.snapshot.admission.start_settings import start_settings_in, start_settings_of
-from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.model.snapshot.kinds import KINDS_WITH_FULL_TEMPLATE
 from kschedx.model.snapshot.snapshot import Snapshot
 

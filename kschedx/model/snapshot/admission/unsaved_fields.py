@@ -11,13 +11,13 @@ from typing import Any, Final
 
 import msgspec
 
+from kschedx.base.nested_values import value_at
 from kschedx.model.api.convert import WrongTypeError, convert
 from kschedx.model.api.json_patch import as_document
 from kschedx.model.api.pod import PodTemplate
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.snapshot.admission.stored_template import normalize_template
 from kschedx.model.snapshot.allow_list import apply_allow_list
-from kschedx.model.snapshot.custom_resources import value_at
 
 _DIGEST_LENGTH: Final = 8
 """The number of hexadecimal digits in a digest.

@@ -10,13 +10,14 @@ from base64 import b64decode
 from collections.abc import Iterator
 from typing import Any, Final
 
+from kschedx.base.nested_values import value_at
 from kschedx.input.repository.masking import secrets_in
+from kschedx.model.api.json_patch import merge_patch_between
 from kschedx.model.api.saved_facts import FieldOwners
 from kschedx.model.api.schema import Value
 from kschedx.model.ecosystem.deploy_tools import KUBECTL
 from kschedx.model.snapshot.admission.field_owners import last_applied_manifest
 from kschedx.model.snapshot.admission.requirements import DATA_FIELDS
-from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.replay.apiserver.dry_runs.questions import DryRunQuestion
 from kschedx.replay.apiserver.merging.apply import ManifestToApply
 from kschedx.replay.apiserver.method import ApplyMode, WriteMethod
@@ -50,16 +51,8 @@ def merge_patch_for(question: DryRunQuestion, live: Value) -> Value:
         method=WriteMethod(tool=KUBECTL, mode=ApplyMode.CLIENT_SIDE),
         kind=None,
     )
-    patch: Value = _merge_patch(live, apply.merged(question.document))
+    patch: Value = merge_patch_between(live, apply.merged(question.document))
     return patch
-
-
-def _merge_patch(old: Any, new: Any) -> Any:
-    """Return the JSON merge patch that turns `old` into `new`. A null in it removes a field."""
-    if not (isinstance(old, dict) and isinstance(new, dict)):
-        return new
-    changed = (key for key in {**old, **new} if old.get(key) != new.get(key))
-    return {key: _merge_patch(old.get(key), new.get(key)) for key in changed}
 
 
 def dry_run_object(question: DryRunQuestion) -> Value:

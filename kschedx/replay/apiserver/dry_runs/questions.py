@@ -15,6 +15,7 @@ import re
 from collections.abc import Collection, Iterator
 from typing import Final, Literal
 
+from kschedx.base.nested_values import value_at
 from kschedx.base.record import Record, replace
 from kschedx.model.api.additions import RealPod
 from kschedx.model.api.core import ServiceAccount
@@ -36,7 +37,6 @@ from kschedx.model.cluster.workloads.ownership import templates_of
 from kschedx.model.ecosystem.deploy_tools import KUBECTL, UNKNOWN_TOOL
 from kschedx.model.snapshot.admission.admit import Admission
 from kschedx.model.snapshot.admission.field_owners import CLIENT_SIDE_MANAGER
-from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.model.snapshot.kinds import BY_TYPE
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.apiserver.dry_runs.earlier_steps import REFUSED_BY_QUOTA, EarlierSteps

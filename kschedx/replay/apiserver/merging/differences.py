@@ -9,8 +9,8 @@ from collections.abc import Iterator
 from itertools import zip_longest
 from typing import Any, Final
 
+from kschedx.base.nested_values import Address
 from kschedx.base.record import Record, replace
-from kschedx.model.api.field_paths import Path
 from kschedx.model.api.schema import Schema, Value
 from kschedx.model.api.validation import format_path
 from kschedx.model.snapshot.admission.field_owners import LAST_APPLIED
@@ -28,7 +28,7 @@ _ORDERED_ITEM_TYPES: Final = ("Container", "EnvVar")
 class FieldChange(Record):
     """A field with its old and its new value. None stands for no value."""
 
-    path: Path
+    path: Address[str]
     old: Any
     new: Any
     is_in_whole_item: bool = False
@@ -58,7 +58,7 @@ def _writable_part(document: Value | None) -> Value:
     return {"metadata": metadata, **content}
 
 
-def _differences(old: Any, new: Any, schema: Schema, path: Path) -> Iterator[FieldChange]:
+def _differences(old: Any, new: Any, schema: Schema, path: Address[str]) -> Iterator[FieldChange]:
     """Yield the innermost differences between the two values at `path`."""
     if old == new:
         return
@@ -75,7 +75,7 @@ def _differences(old: Any, new: Any, schema: Schema, path: Path) -> Iterator[Fie
 
 
 def _differences_in_mapping(
-    old: Any, new: Any, schema: Schema, path: Path
+    old: Any, new: Any, schema: Schema, path: Address[str]
 ) -> Iterator[FieldChange]:
     """Yield the differences between two objects or maps, either of which may be None."""
     # An empty object that is added or removed, such as `emptyDir: {}`, is a change in itself.
@@ -100,7 +100,7 @@ def _are_scalars(*values: Any) -> bool:
 
 
 def _differences_in_list(
-    old: list[Any], new: list[Any], schema: Schema, path: Path
+    old: list[Any], new: list[Any], schema: Schema, path: Address[str]
 ) -> Iterator[FieldChange]:
     """Yield the differences between two lists.
 
@@ -128,7 +128,9 @@ def _differences_in_list(
         yield FieldChange(path, old or None, new or None)
 
 
-def _differences_in_item(old: Any, new: Any, schema: Schema, path: Path) -> Iterator[FieldChange]:
+def _differences_in_item(
+    old: Any, new: Any, schema: Schema, path: Address[str]
+) -> Iterator[FieldChange]:
     """Yield the differences in a list item. `old` or `new` is None if it is added or removed."""
     for change in _differences(old, new, schema, path):
         yield replace(change, is_in_whole_item=True) if None in (old, new) else change

@@ -1,8 +1,7 @@
-"""The three types of `kubectl patch`, applied to an object as plain values.
+"""The types of `kubectl patch` that can fail, applied to an object as plain values.
 
-The types are the merge patch, the strategic merge patch and the JSON patch. Throughout, `live` is
-the stored object or a part of it. A "directive" is a key such as `$patch: delete` in a strategic
-merge patch.
+These are the strategic merge patch and the JSON patch. Throughout, `live` is the stored object or
+a part of it. A "directive" is a key such as `$patch: delete` in a strategic merge patch.
 
 Upstream: apimachinery pkg/util/strategicpatch/patch.go (v0.35.4); gopkg.in/evanphx/json-patch.v4.
 Differences: `$setElementOrder` is ignored.
@@ -12,7 +11,13 @@ import copy
 from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
-from kschedx.model.api.json_patch import patched_document, unescape_key
+from kschedx.base.nested_values import (
+    address_of_pointer,
+    resolve_path_keys,
+    split_pointer,
+    value_at,
+)
+from kschedx.model.api.json_patch import patched_document
 from kschedx.model.api.schema import Schema
 from kschedx.replay.apiserver.merging.merge import merge_strategic
 
@@ -30,15 +35,6 @@ class PatchError(ValueError):
         super().__init__(problem)
         self.pointer = pointer
         """For a JSON patch, the path that is missing or whose test has failed; else empty."""
-
-
-def merge_patched(live: Any, patch: Any) -> Any:
-    """Apply a merge patch (RFC 7386), which replaces every list as a whole."""
-    if not isinstance(patch, dict):
-        return patch
-    stored = live if isinstance(live, dict) else {}
-    merged = {key: merge_patched(stored.get(key), value) for key, value in patch.items()}
-    return {key: value for key, value in {**stored, **merged}.items() if value is not None}
 
 
 def strategically_patched(live: Any, patch: Any, schema: Schema) -> Any:
@@ -131,17 +127,17 @@ def _apply_operation(live: Any, operation: Mapping[str, Any]) -> Any:
         raise PatchError("each operation needs a path that begins with /")
     if op in ("copy", "move"):
         source = str(operation.get("from"))
-        value = _resolve_pointer(live, source)
+        value = _require_value(live, source)
         if op == "move":
             live = patched_document(live, [{"op": "remove", "path": source}])
     parent_path, _, last_key = path.rpartition("/")
-    parent = _resolve_pointer(live, parent_path)
+    parent = _require_value(live, parent_path)
     if not isinstance(parent, dict | list):
         raise _missing_path_error(path)
     if op == "test":
         # A key that an object lacks counts as null. A list item has to exist.
-        key = unescape_key(last_key)
-        actual = parent.get(key) if isinstance(parent, dict) else _resolve_pointer(live, path)
+        key = split_pointer(path)[-1]
+        actual = parent.get(key) if isinstance(parent, dict) else _require_value(live, path)
         if actual != value:
             raise PatchError(f"the test of {path} fails", path)
         return live
@@ -149,21 +145,20 @@ def _apply_operation(live: Any, operation: Mapping[str, Any]) -> Any:
     adds = op != "remove" and (op != "replace" or isinstance(parent, dict))
     appends = adds and last_key in ("-", str(len(parent)))
     if isinstance(parent, list) and not appends:
-        _resolve_pointer(live, path)  # raises PatchError if the list has no such item
+        _require_value(live, path)  # raises PatchError if the list has no such item
     result = patched_document(live, [{"op": "add" if adds else op, "path": path, "value": value}])
     if result is None:
         raise _missing_path_error(path)
     return result
 
 
-def _resolve_pointer(value: Any, pointer: str) -> Any:
+def _require_value(live: Any, pointer: str) -> Any:
     """Return the part at a JSON pointer, such as "/spec/replicas". Raises PatchError."""
-    for key in map(unescape_key, pointer.split("/")[1:]):
-        try:
-            value = value[int(key)] if isinstance(value, list) else value[key]
-        except LookupError, TypeError, ValueError:
-            raise _missing_path_error(pointer) from None
-    return value
+    address = address_of_pointer(pointer, live)
+    # The keys also differ for a step "[NAME]", which the API server does not know.
+    if resolve_path_keys(live, address) != address:
+        raise _missing_path_error(pointer)
+    return value_at(live, address)
 
 
 def _missing_path_error(pointer: str) -> PatchError:

@@ -6,8 +6,9 @@ reduced to the fields that such a file has. Changes to the others are then found
 manifest with the previously applied one.
 """
 
-from typing import Any, Final, NamedTuple, cast
+from typing import Any, Final, NamedTuple
 
+from kschedx.base.nested_values import value_at
 from kschedx.base.record import Record, field, replace
 from kschedx.model.api.change import as_revision
 from kschedx.model.api.convert import convert
@@ -176,19 +177,13 @@ def _compare_specs(item: Object, old: Value, new: Value) -> _ChangedFields:
     in_template: set[str] = set()
     for path in template_paths:
         in_template.update(
-            changed_fields(_template_at(old, path), _template_at(new, path), normalize_quantity)
+            changed_fields(value_at(old, path) or {}, value_at(new, path) or {}, normalize_quantity)
         )
     old_spec = normalize_spec(old)
     new_spec = normalize_spec(new)
     names = (old_spec.keys() | new_spec.keys()) - {"template"}
     outside_template = {name for name in names if old_spec.get(name) != new_spec.get(name)}
     return _ChangedFields(outside_template, in_template)
-
-
-def _template_at(spec: Any, path: tuple[str, ...]) -> Value:
-    for name in path:
-        spec = spec.get(name) or {}
-    return cast("Value", spec)
 
 
 def _with_spec(before: Any, spec: Any, template_fields: tuple[str, ...]) -> Object:

@@ -10,6 +10,7 @@ import json
 from base64 import b64encode
 from typing import Any
 
+from kschedx.base.nested_values import value_at
 from kschedx.input.files.old_versions import to_current_version, with_original_version
 from kschedx.model.api.convert import convert
 from kschedx.model.api.json_patch import as_document
@@ -18,7 +19,6 @@ from kschedx.model.api.release import Release
 from kschedx.model.api.schema import Value
 from kschedx.model.snapshot.admission.defaults import apply_defaults
 from kschedx.model.snapshot.admission.field_owners import LAST_APPLIED
-from kschedx.model.snapshot.custom_resources import value_at
 
 
 def typed_without_defaults[T: Object](document: Value, kind: type[T]) -> T:

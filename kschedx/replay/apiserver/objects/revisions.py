@@ -9,6 +9,7 @@ that is known of both. A "digest" stands for the fields that a snapshot file doe
 import copy
 from collections.abc import Callable, Iterator
 
+from kschedx.base.nested_values import value_at
 from kschedx.base.record import Record
 from kschedx.model.api.json_patch import as_document
 from kschedx.model.api.meta import with_facts
@@ -38,7 +39,6 @@ from kschedx.model.snapshot.admission.unread_fields import (
     with_unread_fields_of,
 )
 from kschedx.model.snapshot.admission.unsaved_fields import digest_of_unsaved_fields
-from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.model.snapshot.snapshot import Snapshot, key_of
 from kschedx.replay.apiserver.method import ApplyMode
 from kschedx.replay.apiserver.objects.documents import add_start_settings

@@ -10,11 +10,9 @@ from collections.abc import Iterator, Mapping
 from functools import cache
 from typing import Any, Final
 
+from kschedx.base.nested_values import Address, items_at, value_at, with_field
 from kschedx.base.record import replace
-from kschedx.model.api.field_paths import field_at, with_field
 from kschedx.model.api.schema import Schema, Value, read_generated_table
-from kschedx.model.snapshot.admission.requirements import items_at
-from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.model.snapshot.other_objects import is_custom
 from kschedx.replay.apiserver.validation import formats
 from kschedx.replay.apiserver.validation.rule_table import METADATA_RULES, NOT_VALIDATED, RULES
@@ -22,7 +20,6 @@ from kschedx.replay.apiserver.validation.rules import (
     Choice,
     Required,
     RuleViolation,
-    Segments,
     TextRule,
     ValidationRule,
 )
@@ -63,13 +60,13 @@ def _as_validated(document: Value) -> Value:
     claim_names = [value_at(template, "metadata.name") for template in claim_templates]
     for name in filter(None, claim_names):
         volume_path = ("spec", "template", "spec", "volumes", f"[{name}]")
-        if field_at(document, volume_path):
+        if value_at(document, volume_path):
             document = with_field(document, volume_path, {"name": name})
     return document
 
 
 def _violations_in(
-    value: Any, schema: Schema, segments: Segments, minor: int
+    value: Any, schema: Schema, segments: Address, minor: int
 ) -> Iterator[tuple[ValidationRule, RuleViolation]]:
     """Yield the violations in a value and all its parts. `segments` is the path to the value."""
     if schema.is_list:

@@ -12,6 +12,7 @@ Differences: a claim that only the base has is taken to be bound.
 from collections.abc import Iterator
 from typing import Final
 
+from kschedx.base.nested_values import value_at
 from kschedx.base.record import replace
 from kschedx.model.api.json_patch import as_document
 from kschedx.model.api.meta import Object
@@ -24,7 +25,6 @@ from kschedx.model.api.storage import (
 )
 from kschedx.model.api.validation import InvalidField, RefusalAdvice, show_field_value
 from kschedx.model.snapshot.admission.admit import Admission
-from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.apiserver.objects.version import Knowledge
 from kschedx.replay.apiserver.proposal import Proposal

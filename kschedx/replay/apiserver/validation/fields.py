@@ -12,6 +12,7 @@ from collections.abc import Callable, Iterator, Mapping
 from functools import partial
 from typing import Any, Final, NamedTuple
 
+from kschedx.base.nested_values import Address
 from kschedx.base.similar import likely_intended_name
 from kschedx.base.words import join_all
 from kschedx.model.api.numbers import MAX_INT32
@@ -19,7 +20,7 @@ from kschedx.model.api.quantity import bare_suffix_as_zero, is_quantity
 from kschedx.model.api.schema import ANY, Schema, Value, is_base64, schema_of
 from kschedx.model.api.validation import format_path
 from kschedx.model.snapshot.admission.field_sets import merge_key_values
-from kschedx.replay.apiserver.validation.rules import RuleViolation, Segments
+from kschedx.replay.apiserver.validation.rules import RuleViolation
 
 _METADATA: Final = schema_of("v1", "Pod").field_schema("metadata")
 _ACCEPTED_TYPES: Final[Mapping[str, tuple[str, tuple[type, ...]]]] = {
@@ -46,7 +47,7 @@ _MAX_DISTANCE: Final = 3
 class _Place(NamedTuple):
     """A place in a manifest to which a misplaced field may belong."""
 
-    segments: Segments
+    segments: Address
     value: Any
     """The value at this path; None if the manifest does not have it."""
     schema: Schema
@@ -71,7 +72,7 @@ class SchemaCheck:
         """The object without its unknown fields, and with None for values of a wrong type."""
 
     def _checked_members(
-        self, value: Value, schema: Schema, segments: Segments
+        self, value: Value, schema: Schema, segments: Address
     ) -> Iterator[tuple[str, Any]]:
         """Yield the known keys of a mapping with their pruned values, and record the problems."""
         for key, member in value.items():
@@ -83,7 +84,7 @@ class SchemaCheck:
             else:
                 self.unknown.append(self._unknown_field(path, member, schema))
 
-    def _unknown_field(self, path: Segments, value: Any, schema: Schema) -> RuleViolation:
+    def _unknown_field(self, path: Address, value: Any, schema: Schema) -> RuleViolation:
         """Describe the unknown field at `path`. `schema` is that of the mapping which has it."""
         key = str(path[-1])
         why = "is an unknown field"
@@ -106,7 +107,7 @@ class SchemaCheck:
             )
         return RuleViolation(path, why, key)
 
-    def _check(self, value: Any, schema: Schema, segments: Segments) -> Any:
+    def _check(self, value: Any, schema: Schema, segments: Address) -> Any:
         """Record the problems in the value at the path `segments`, and return the pruned value."""
         if value is None or schema.type == ANY.type:
             return value
@@ -129,9 +130,7 @@ class SchemaCheck:
         return value
 
 
-def _repeated_items(
-    items: list[Any], schema: Schema, segments: Segments
-) -> Iterator[RuleViolation]:
+def _repeated_items(items: list[Any], schema: Schema, segments: Address) -> Iterator[RuleViolation]:
     """Yield a violation for each item of a merged list that has the same key as a later item.
 
     They come in reverse order, so that removing one item does not change the index of the next.
@@ -226,8 +225,8 @@ def _is_needlessly_quoted(value: Any, accepted: tuple[type, ...]) -> bool:
 
 
 def _find_intended_place(
-    document: Any, schema: Schema, path: Segments, fits: Callable[[Schema], bool]
-) -> Segments:
+    document: Any, schema: Schema, path: Address, fits: Callable[[Schema], bool]
+) -> Address:
     """Return the path of the mapping in which the unknown field at `path` probably belongs.
 
     This is the nearest mapping that can have such a field, does not have it yet, and accepts its
@@ -260,7 +259,7 @@ def _find_intended_place(
     return ()
 
 
-def _mappings_on_path(document: Any, schema: Schema, path: Segments) -> list[_Place]:
+def _mappings_on_path(document: Any, schema: Schema, path: Address) -> list[_Place]:
     """Return the mappings from the document's root down to the one at `path`, skipping lists."""
     place = _Place((), document, schema)
     places = [place]

@@ -15,10 +15,10 @@ from collections.abc import Iterator, Mapping
 from posixpath import normpath
 from typing import Any, Final
 
+from kschedx.base.nested_values import list_or_empty, value_at
 from kschedx.base.record import Record, replace
 from kschedx.input.files.gitops_objects import VARIABLE_NAME_RULE, is_variable_name
 from kschedx.model.api.schema import Value
-from kschedx.model.snapshot.custom_resources import list_or_empty, value_at
 from kschedx.replay.apiserver.validation.formats import StringFormat
 from kschedx.replay.apiserver.validation.rules import (
     Choice,

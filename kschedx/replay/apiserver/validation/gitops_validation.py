@@ -8,10 +8,10 @@ from collections.abc import Iterable, Iterator
 from enum import Enum, auto
 from typing import Final, NamedTuple
 
+from kschedx.base.nested_values import value_at
 from kschedx.base.record import replace
 from kschedx.input.repository.helm import UNKNOWN_VALUE
 from kschedx.model.api.schema import ANY, Value, gitops_schema_of
-from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.replay.apiserver.validation.fields import SchemaCheck
 from kschedx.replay.apiserver.validation.formats import DNS_SUBDOMAIN
 from kschedx.replay.apiserver.validation.gitops_rules import RULES

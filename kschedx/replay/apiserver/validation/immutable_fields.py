@@ -10,6 +10,7 @@ lacks many fields, and for those the new manifest is compared with the one that 
 from collections.abc import Iterator
 from typing import Any, Final
 
+from kschedx.base.nested_values import value_at
 from kschedx.base.record import replace
 from kschedx.model.api.json_patch import as_document
 from kschedx.model.api.pod import Pod
@@ -20,7 +21,6 @@ from kschedx.model.api.served_kinds import kind_with_group
 from kschedx.model.api.validation import InvalidField, RefusalAdvice
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.snapshot.allow_list import apply_allow_list
-from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.model.snapshot.kinds import OTHER_APPLIED_KINDS
 from kschedx.replay.apiserver.merging.differences import FieldChange
 from kschedx.replay.apiserver.objects.documents import (

@@ -8,6 +8,7 @@ method `validate_update` of its type in model/api/workloads.
 from collections.abc import Iterator
 from typing import Final
 
+from kschedx.base.nested_values import value_at
 from kschedx.base.words import join_names
 from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod
@@ -19,7 +20,6 @@ from kschedx.model.api.workloads.job import Job
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.snapshot.admission.stored_template import normalize_spec
-from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.model.snapshot.kinds import BY_TYPE
 from kschedx.replay.apiserver.merging.differences import FieldChange
 from kschedx.replay.apiserver.merging.workload_updates import WorkloadUpdate

@@ -12,15 +12,15 @@ Differences: the format of a key is not checked, nor a label that only a control
 from collections.abc import Iterator
 from typing import Final
 
+from kschedx.base.nested_values import Address, value_at
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.release import OLDEST_MINOR, Release, is_older
 from kschedx.model.api.schema import Value
 from kschedx.model.api.validation import InvalidField, ValidationFault, format_path
 from kschedx.model.cluster.workloads.ownership import templates_of
-from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.model.snapshot.kinds import BY_TYPE
 from kschedx.replay.apiserver.proposal import Proposal
-from kschedx.replay.apiserver.validation.rules import Segments, values_at
+from kschedx.replay.apiserver.validation.rules import values_at
 
 _MATCH: Final = "matchLabelKeys"
 _MISMATCH: Final = "mismatchLabelKeys"
@@ -88,7 +88,7 @@ def _validated_terms(release: Release) -> Iterator[tuple[str, bool]]:
         yield from ((path, True) for path in _AFFINITY_TERMS)
 
 
-def _invalid_keys_in_term(term: Value, segments: Segments) -> Iterator[InvalidField]:
+def _invalid_keys_in_term(term: Value, segments: Address) -> Iterator[InvalidField]:
     """Yield the refusals of keys without a labelSelector, and of keys that are in both lists."""
     for name in (_MATCH, _MISMATCH):
         if term.get(name) and term.get("labelSelector") is None:
@@ -105,6 +105,6 @@ def _selected_keys(term: Value) -> list[str]:
 
 
 def _invalid(
-    segments: Segments, why: str, fault: ValidationFault = ValidationFault.VALUE
+    segments: Address, why: str, fault: ValidationFault = ValidationFault.VALUE
 ) -> InvalidField:
     return InvalidField(format_path(segments), why, path=segments, fault=fault)

@@ -9,10 +9,10 @@ Upstream: apiserver registry/generic/registry/store.go, Update (v1.34.3).
 from collections.abc import Iterator
 from typing import Final
 
+from kschedx.base.nested_values import value_at
 from kschedx.model.api.schema import Value
 from kschedx.model.api.validation import InvalidField, RefusalAdvice, ValidationFault
 from kschedx.model.snapshot.admission.field_owners import LAST_APPLIED, last_applied_manifest
-from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.model.snapshot.other_objects import is_custom
 from kschedx.replay.apiserver.objects.documents import metadata_of
 from kschedx.replay.apiserver.objects.named import RequestedObject

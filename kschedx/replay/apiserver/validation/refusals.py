@@ -15,6 +15,7 @@ from collections.abc import Collection, Iterator
 from typing import Any, Final
 
 from kschedx.base.lazy_regex import lazy_compile
+from kschedx.base.nested_values import Address, value_at
 from kschedx.base.record import replace
 from kschedx.model.api.core import Service
 from kschedx.model.api.meta import Object
@@ -33,7 +34,6 @@ from kschedx.model.cluster.admission.pod_creation import invalid_resources
 from kschedx.model.cluster.admission.pod_level_resources import pod_level_problems
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.snapshot.admission.defaults import pod_defaults
-from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.model.snapshot.kinds import BY_TYPE
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.apiserver.objects.documents import pod_spec_in, typed_with_defaults
@@ -46,7 +46,7 @@ from kschedx.replay.apiserver.validation.immutable_workloads import (
     immutable_in_workload,
 )
 from kschedx.replay.apiserver.validation.label_keys import invalid_label_keys
-from kschedx.replay.apiserver.validation.rules import RuleViolation, Segments
+from kschedx.replay.apiserver.validation.rules import RuleViolation
 from kschedx.replay.apiserver.validation.services import (
     needs_dual_stack,
     over_service_quota,
@@ -252,7 +252,7 @@ def _rule_violations(proposal: Proposal, release: Release) -> Iterator[RuleViola
     )
     document = proposal.after.document if checks_merged else proposal.manifest or {}
     violations = _violations_in(document, release)
-    old_violations: set[tuple[Segments, str]] = set()
+    old_violations: set[tuple[Address, str]] = set()
     if violations and checks_merged and proposal.before.document:
         old_violations = {
             (old.segments, old.why) for old in _violations_in(proposal.before.document, release)

@@ -11,13 +11,13 @@ object is only partly known. A violation's third argument has the values that we
 from collections.abc import Iterator
 from typing import Any, Final
 
+from kschedx.base.nested_values import Address, value_at
 from kschedx.base.similar import likely_intended_name
 from kschedx.model.api.numbers import MAX_INT32, parse_integer
 from kschedx.model.api.pod import DELETION_COST_ANNOTATION, MIRROR_POD_ANNOTATION
 from kschedx.model.api.quantity import to_nano
 from kschedx.model.api.schema import Value
-from kschedx.model.snapshot.custom_resources import value_at
-from kschedx.replay.apiserver.validation.rules import RuleViolation, Segments
+from kschedx.replay.apiserver.validation.rules import RuleViolation
 
 _DEFAULT_GRACE_SECONDS: Final = 30
 _MAX_DATA_BYTES: Final = 1 << 20
@@ -38,7 +38,7 @@ def _items(value: Any, path: str) -> Iterator[tuple[int, Value]]:
     return ((index, item) for index, item in enumerate(items) if item is not None)
 
 
-def _containers(pod_spec: Any) -> Iterator[tuple[Segments, Value]]:
+def _containers(pod_spec: Any) -> Iterator[tuple[Address, Value]]:
     """Yield the containers and init containers of a pod spec, each with its path."""
     for list_name in ("containers", "initContainers"):
         for index, container in _items(pod_spec, list_name):
@@ -81,7 +81,7 @@ def check_template_mounts(spec: Value) -> Iterator[RuleViolation]:
 
 
 def _mounts_without_volume(
-    pod_spec: Any, spec_path: Segments, claim_names: list[Any]
+    pod_spec: Any, spec_path: Address, claim_names: list[Any]
 ) -> Iterator[RuleViolation]:
     volume_names = [volume.get("name") for _, volume in _items(pod_spec, "volumes")]
     valid_names = [name for name in (*claim_names, *volume_names) if name]

@@ -9,29 +9,26 @@ quotes a value, because that may be secret.
 from collections.abc import Callable, Iterable, Iterator
 from typing import Any
 
+from kschedx.base.nested_values import Address, split_path, value_at
 from kschedx.base.record import Record
 from kschedx.base.words import join_all
 from kschedx.model.api.quantity import to_nano
 from kschedx.model.api.release import NEWEST_MINOR, OLDEST_MINOR
 from kschedx.model.api.schema import Value
-from kschedx.model.snapshot.custom_resources import split_path, value_at
 from kschedx.replay.apiserver.validation.formats import StringFormat
-
-Segments = tuple[str | int, ...]
-"""The path to a value, as keys and list indexes, such as ("ports", 0, "name")."""
 
 
 class RuleViolation(Record):
     """A field that breaks a rule."""
 
-    segments: Segments
+    segments: Address
     why: str
     """The rest of a sentence that begins with the field, such as "must not be negative"."""
     judged_value: Any = None
     """The values that the rule has judged, to tell whether a variable like ${TAG} is at fault."""
     is_missing_field: bool = False
     """Whether a field is missing, which proves nothing if the object is only partly known."""
-    intended_segments: Segments = ()
+    intended_segments: Address = ()
     """The path at which the value probably belongs; `segments` if only quotes are wrong."""
     is_superfluous: bool = False
     """Whether the object means the same without the value."""
@@ -104,7 +101,7 @@ def _join_with_or(words: Any) -> str:
     return f"{', '.join(first)} or {last}" if first else str(last)
 
 
-def values_at(value: Any, path: str) -> Iterator[tuple[Segments, Any]]:
+def values_at(value: Any, path: str) -> Iterator[tuple[Address, Any]]:
     """Yield the values at a path such as "ports.*.name", each with its exact segments.
 
     "*" stands for every item of a list or value of a map. If the last field of the path is absent,
@@ -114,8 +111,8 @@ def values_at(value: Any, path: str) -> Iterator[tuple[Segments, Any]]:
 
 
 def _walk_path(
-    value: Any, keys: tuple[str, ...], segments: Segments
-) -> Iterator[tuple[Segments, Any]]:
+    value: Any, keys: tuple[str, ...], segments: Address
+) -> Iterator[tuple[Address, Any]]:
     """Follow the remaining `keys` from `value`, which was reached by `segments`."""
     if not keys:
         yield segments, value

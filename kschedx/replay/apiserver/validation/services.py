@@ -12,13 +12,13 @@ Differences: the ranges of addresses and node ports are options of the server, a
 from collections.abc import Collection, Iterator
 from typing import Final
 
+from kschedx.base.nested_values import value_at
 from kschedx.model.api.core import HEADLESS, Service, ServiceSpec
 from kschedx.model.api.policy import ResourceQuota
 from kschedx.model.api.quantity import to_whole_units
 from kschedx.model.api.schema import Value
 from kschedx.model.api.validation import InvalidField, RefusalAdvice, ValidationFault
 from kschedx.model.cluster.wording.references import ObjectName
-from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.model.snapshot.snapshot import Snapshot, key_of
 from kschedx.replay.apiserver.objects.version import Knowledge
 from kschedx.replay.apiserver.proposal import Proposal

@@ -16,11 +16,10 @@ from collections.abc import Callable, Iterator, Mapping
 from functools import cache
 from typing import Any, Final
 
+from kschedx.base.nested_values import Address, value_at
 from kschedx.base.record import Record, field
-from kschedx.model.api.field_paths import Path
 from kschedx.model.api.schema import Value, read_generated_table
 from kschedx.model.snapshot.admission.stored_template import normalize_pod_spec
-from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.replay.apiserver.merging.differences import FieldChange
 from kschedx.replay.apiserver.merging.merge import values_differ
 
@@ -29,7 +28,7 @@ UPDATES_TABLE: Final = "refused_updates.tsv"
 ANY: Final = "*"
 ALL: Final = "all"
 """The action that stands for any change of a field, including inner fields that have no row."""
-Refuses = Callable[[Path, str], bool]
+Refuses = Callable[[Address[str], str], bool]
 """A function that tells whether an action on a path is refused.
 
 The actions are add, remove, change, raise, lower and reorder.
@@ -39,18 +38,18 @@ The actions are add, remove, change, raise, lower and reorder.
 class UpdateRules(Record):
     """What one release refuses in an update of one kind."""
 
-    refused: Mapping[str, Mapping[Path, list[str]]] = field(default_factory=dict)
+    refused: Mapping[str, Mapping[Address[str], list[str]]] = field(default_factory=dict)
     """For each state of the old object, the actions that are refused on each path.
 
     A state is a condition, such as "spec.suspend=true". The empty state applies if no other does.
     The parents of each path are also listed, without actions.
     """
-    defaults: Mapping[Path, Value] = field(default_factory=dict)
+    defaults: Mapping[Address[str], Value] = field(default_factory=dict)
     """For the path of each nested object, the default values of its fields."""
-    keeps_empty: frozenset[Path] = frozenset()
+    keeps_empty: frozenset[Address[str]] = frozenset()
     """The fields in which an empty value, such as false, differs from no value."""
 
-    def as_stored(self, value: Any, path: Path = ()) -> Any:
+    def as_stored(self, value: Any, path: Address[str] = ()) -> Any:
         """Return a manifest with the server's defaults, and without the empty values it drops."""
         if isinstance(value, list):
             return [self.as_stored(item, (*path, ANY)) for item in value]
@@ -68,12 +67,12 @@ class UpdateRules(Record):
                 stored[name] = child
         return stored
 
-    def only_fields_with_rules(self, value: Any, path: Path = ()) -> Any:
+    def only_fields_with_rules(self, value: Any, path: Address[str] = ()) -> Any:
         """Return an object with only those top-level fields and spec fields that have rules.
 
         The other fields may change freely, so they need not be compared.
         """
-        rows: dict[Path, list[str]] = {}
+        rows: dict[Address[str], list[str]] = {}
         for rows_of_state in self.refused.values():
             rows.update(rows_of_state)
         covers_all_fields = ALL in rows.get(path, ()) or (*path, ANY) in rows
@@ -89,9 +88,9 @@ class UpdateRules(Record):
         matching_states = (state for state in self.refused if state and is_in_state(old, state))
         rows = self.refused.get(next(matching_states, ""), {})
 
-        def refuses(path: Path, action: str) -> bool:
+        def refuses(path: Address[str], action: str) -> bool:
             # Follow the path through the rows. A row for the exact key wins over one with "*".
-            row: Path = ()
+            row: Address[str] = ()
             for key in path:
                 if (*row, key) in rows:
                     row = (*row, key)
@@ -113,7 +112,7 @@ def is_in_state(item: Value, state: str) -> bool:
 
 
 def find_refused_changes(
-    old: Any, new: Any, refuses: Refuses, path: Path = ()
+    old: Any, new: Any, refuses: Refuses, path: Address[str] = ()
 ) -> Iterator[FieldChange]:
     """Yield the innermost fields that differ between two values in a way that is refused."""
     if old == new:
@@ -149,7 +148,7 @@ def _action(old: Any, new: Any) -> str:
 
 
 def _list_changes(
-    old: list[Any], new: list[Any], refuses: Refuses, path: Path
+    old: list[Any], new: list[Any], refuses: Refuses, path: Address[str]
 ) -> Iterator[FieldChange]:
     """Yield the refused changes between two lists.
 
@@ -172,7 +171,7 @@ def _name_of(item: Any) -> Any:
     return value_at(item, "metadata.name") or value_at(item, "name")
 
 
-def _refuses_items(old: list[Any], new: list[Any], refuses: Refuses, path: Path) -> bool:
+def _refuses_items(old: list[Any], new: list[Any], refuses: Refuses, path: Address[str]) -> bool:
     """Return whether the change of a list is refused, if its items cannot be paired by name.
 
     It is accepted if it can be explained by additions, removals and edits that are allowed.
@@ -208,8 +207,8 @@ def _refuses_items(old: list[Any], new: list[Any], refuses: Refuses, path: Path)
 @cache
 def update_rules(kind: str, minor: int) -> UpdateRules:
     """Return the rules of Kubernetes 1.<minor> for a kind. An unknown kind has none."""
-    refused: dict[str, dict[Path, list[str]]] = {}
-    defaults: dict[Path, Value] = {}
+    refused: dict[str, dict[Address[str], list[str]]] = {}
+    defaults: dict[Address[str], Value] = {}
     keeps_empty = set()
     for row_kind, state, dotted_path, fact, value, minors in read_generated_table(
         __name__, UPDATES_TABLE

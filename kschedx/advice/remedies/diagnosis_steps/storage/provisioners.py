@@ -20,6 +20,7 @@ from kschedx.advice.remedies.diagnosis_steps.storage.claims import (
     ClaimProposer,
 )
 from kschedx.advice.remedy_kinds import RemedyKind
+from kschedx.base.nested_values import value_at
 from kschedx.base.record import replace
 from kschedx.base.similar import nearest_first
 from kschedx.diagnosis.diagnoses.storage.claims import (
@@ -58,7 +59,6 @@ from kschedx.model.ecosystem.event_phrases import Meaning
 from kschedx.model.ecosystem.node_kinds import MANAGED_LABELS
 from kschedx.model.ecosystem.start_failures import PROVISIONING_ADVICE
 from kschedx.model.ecosystem.storage_drivers import BUILT_IN_SUCCESSORS
-from kschedx.model.snapshot.custom_resources import value_at
 from kschedx.rows.row import Label, Row
 
 
