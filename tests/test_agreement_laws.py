@@ -122,11 +122,7 @@ def _silent_passes(item: Rollable, snapshot: Snapshot, setup: Setup, file: str) 
         and (node := snapshot.get(Node, ready[0].spec.node_name))
     ):
         drain = simulate_drain(snapshot, [node.name], setup, _DRAIN)
-        lost = (
-            workload.workload
-            for workload in drain.worst.workloads
-            if workload.after < workload.before
-        )
+        lost = (str(outcome.workload) for outcome in drain.worst.short_workloads)
         told = " ".join((*lost, *warning_lines(drain)))
         if drain.outcome is DrainOutcome.COMPLETES and str(Owner.of(item)) not in told:
             yield "simulate-drain"

@@ -122,7 +122,7 @@ def _has_limited_rights(snapshot: Snapshot) -> bool:
 
 
 def _may_evict(fix: Fix) -> bool:
-    return not fix.trial.is_final and fix.outcome is not None and fix.outcome.harm.most > 0
+    return not fix.trial.is_final and fix.outcome is not None and fix.outcome.may_preempt
 
 
 def _described(fix: Fix) -> Fix:

@@ -1,19 +1,13 @@
 """Puts into words what preemption costs in a simulation: who is evicted, and who does not return.
 
 A fix such as a higher priority may work, but "evicts 2 of the 6 pods of Deployment scorer, and 1
-would stay Pending". Each workload gets one such line, and chance gets one for all of them. The
-simulation's `Outcome` has the facts as a `Harm`, with one `Loss` for each workload. Several orders
-of events are simulated, so the numbers range from `fewest` to `most`.
-
-A loss's `of` is the number of the workload's pods that had a node, and `fewest_pending` to
-`most_pending` of the evicted ones get none again. `harm_to_name` is the harm whose victims the
-answer names. An outcome `has_varying_victims` if its victims depend on the order of events.
+would stay Pending". Each workload gets one such line, and chance gets one for all of them. Several
+orders of events are simulated, so the numbers are ranges. `lost` is the victims of one workload.
 """
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from typing import Final
 
-from kschedx.base.record import replace
 from kschedx.base.words import (
     MAX_NAMES_LISTED,
     format_count,
@@ -34,8 +28,9 @@ from kschedx.model.cluster.workloads.ownership import workload_kind
 from kschedx.model.cluster.workloads.restart_groups import pods_stopped_with
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.model.snapshot.unknown_fields import PRIORITY
-from kschedx.replay.simulate.effect import BARE_POD, Effect
-from kschedx.replay.simulate.outcome import Harm, Loss, Outcome
+from kschedx.replay.simulate.effect import BARE_POD, Effect, Range
+from kschedx.replay.simulate.outcome import Outcome
+from kschedx.replay.simulate.victim import VictimsByOrder
 from kschedx.rows.naming import Naming
 from kschedx.rows.row import Label, Row
 
@@ -62,13 +57,13 @@ def eviction_rows(
 
 def rows_beside_table(outcome: Outcome, naming: Naming) -> Iterator[Row]:
     """Yield the rows on preemption for an answer whose table already lists the harmed workloads."""
-    harm = _without_own_pods(outcome.harm_to_name, outcome)
+    victims = _without_own_pods(_victims_to_name(outcome), outcome)
     restart_group = restart_group_clause(outcome.victims, naming.cluster.snapshot, naming.namespace)
     for text in filter(
         None,
         (
-            *_describe_wait_for_node(harm, outcome),
-            *_describe_lost_work(harm, naming),
+            *_describe_wait_for_node(victims, outcome),
+            *_describe_lost_work(victims, naming),
             restart_group,
         ),
     ):
@@ -102,195 +97,217 @@ def _doubt_rows(outcome: Outcome, naming: Naming) -> Iterator[Row]:
     """Yield the rows on what could not be checked about the evictions."""
     if outcome.victims and not naming.cluster.snapshot.was_read(PodDisruptionBudget):
         yield Row(Label.UNSURE, "disruption budgets were not read")
-    if not all(loss.is_known for loss in outcome.harm_for_returning_pods.losses):
+    if not _victims_for_fates(outcome).are_returns_known:
         yield Row(Label.UNSURE, "whether the evicted pods come back was not checked")
 
 
 def priority_rows(outcome: Outcome, naming: Naming) -> Iterator[Row]:
     """Yield the priority of the preempted pods, if it is known."""
-    harm = outcome.harm
-    if harm.losses and PRIORITY not in naming.cluster.snapshot.unknown_fields_in(Pod):
-        have = inflect(harm.most, "pod has", "pods have")
-        at_most = " at most" if len(harm.priorities) > 1 else ""
-        text = f"the evicted {have} priority {harm.priorities[-1]}{at_most}"
+    victims = outcome.victims_by_order
+    if victims.pods and PRIORITY not in naming.cluster.snapshot.unknown_fields_in(Pod):
+        priorities = {lost.highest_priority for lost in victims.by_workload().values()}
+        have = inflect(victims.count.max, "pod has", "pods have")
+        at_most = " at most" if len(priorities) > 1 else ""
+        text = f"the evicted {have} priority {max(priorities)}{at_most}"
         yield Row(Label.PREEMPTION, text, is_from_simulation=True)
 
 
 def all_victims(outcome: Outcome, naming: Naming) -> str:
     """Return who is preempted in one phrase, such as "evicts 5 pods of a, b and c"."""
-    victims = describe_victims(outcome.harm_to_name, naming, varies=outcome.has_varying_victims)
+    victims = describe_victims(
+        _victims_to_name(outcome), naming, varies=outcome.has_varying_victims
+    )
     return f"evicts {victims}"
 
 
-def describe_victims(harm: Harm, naming: Naming, *, varies: bool = False) -> str:
+def describe_victims(victims: VictimsByOrder, naming: Naming, *, varies: bool = False) -> str:
     """Return words such as "5 pods of a, b and c".
 
     `varies` says whether the victims depend on the order of events.
     """
-    if len(harm.losses) == 1:
-        return _describe_lost_pods(harm.losses[0], naming)
-    workloads = describe_workloads([loss.workload for loss in harm.losses], naming)
+    workloads = list(victims.by_workload())
+    if len(workloads) == 1:
+        return _describe_lost_pods(victims, victims.count, naming)
+    names = describe_workloads(workloads, naming)
     if varies:  # each run evicts pods of only some of these workloads
-        return f"{_format_victim_count(harm)} from among {workloads}"
-    return f"{_format_victim_count(harm)} of {workloads}"
+        return f"{_format_victim_count(victims)} from among {names}"
+    return f"{_format_victim_count(victims)} of {names}"
 
 
-def _without_own_pods(harm: Harm, outcome: Outcome) -> Harm:
-    """Return the harm without the workload's own old pods, which its rollout replaces anyway."""
-    others = tuple(loss for loss in harm.losses if loss.workload != outcome.workload)
-    if outcome.drain or others == harm.losses:
-        return harm
-    (own_loss,) = (loss for loss in harm.losses if loss not in others)
+def _victims_to_name(outcome: Outcome) -> VictimsByOrder:
+    """Return the victims that an answer names.
+
+    If there is always a single victim, it is that of the outcome's own order of events, and
+    `evicted_instead` has the alternatives.
+    """
+    if outcome.has_varying_victims:
+        return outcome.victims_by_order
+    return VictimsByOrder((outcome.preempted_pods,))
+
+
+def _victims_for_fates(outcome: Outcome) -> VictimsByOrder:
+    """Return `_victims_to_name`, or all victims if chance decides how many get a node again."""
+    pending = outcome.victims_by_order.left_pending
+    return outcome.victims_by_order if pending.min < pending.max else _victims_to_name(outcome)
+
+
+def _without_own_pods(victims: VictimsByOrder, outcome: Outcome) -> VictimsByOrder:
+    """Leave out the workload's own old pods, which its rollout replaces anyway."""
+    own = victims.only(lambda pod: pod.workload == outcome.workload)
     # A Pending pod of the old template may get a node just before a new pod takes its place.
-    if not (outcome.replaces_pods or own_loss.were_pending):
-        return harm
-    # The totals for each order of events are gone, so take the tighter of two bounds.
-    return replace(
-        harm,
-        losses=others,
-        fewest=max(harm.fewest - own_loss.most, sum(loss.fewest for loss in others)),
-        most=min(harm.most - own_loss.fewest, sum(loss.most for loss in others)),
-    )
+    if outcome.drain or not (outcome.replaces_pods or own.were_pending):
+        return victims
+    return victims.only(lambda pod: pod.workload != outcome.workload)
 
 
 def _victims_and_fates(outcome: Outcome, naming: Naming) -> Iterator[str]:
     """Yield a text on each workload that loses pods, the worst first, and then all that follows."""
-    all_harm = outcome.harm_for_returning_pods
-    if not all_harm.losses:
+    with_own = _victims_for_fates(outcome)
+    if not with_own.pods:
         return
-    harm = _without_own_pods(all_harm, outcome)
+    victims = _without_own_pods(with_own, outcome)
+    by_workload = victims.by_workload()
     effects = {effect.workload: effect for effect in outcome.effects}
-    losses = sorted(harm.losses, key=_severity, reverse=True)
-    shown = losses if len(losses) <= _MAX_LINES else losses[: _MAX_LINES - 1]
-    for loss in shown:
-        yield _describe_eviction(loss, naming) + _describe_fate(loss, effects.get(loss.workload))
-    if others := losses[len(shown) :]:
-        yield _describe_other_losses(others, naming)
-    yield from _describe_wait_for_node(harm, outcome)
-    yield from _describe_lost_work(harm, naming)
-    for loss in all_harm.losses:
-        if loss not in harm.losses and not loss.were_pending:
-            count = format_range(loss.fewest, loss.most)
-            yield f"evicts {count} of its own old pods, which the rollout replaces anyway"
+    names = sorted(by_workload, key=lambda name: _severity(by_workload[name]), reverse=True)
+    shown = names if len(names) <= _MAX_LINES else names[: _MAX_LINES - 1]
+    for name in shown:
+        lost = by_workload[name]
+        yield _describe_eviction(lost, naming) + _describe_fate(name, lost, effects.get(name))
+    if others := names[len(shown) :]:
+        yield _describe_other_losses({name: by_workload[name] for name in others}, naming)
+    yield from _describe_wait_for_node(victims, outcome)
+    yield from _describe_lost_work(victims, naming)
+    own = with_own.only(lambda pod: pod.workload not in by_workload)
+    if not own.were_pending:
+        count = format_range(own.count.min, own.count.max)
+        yield f"evicts {count} of its own old pods, which the rollout replaces anyway"
     if outcome.cascades:
         yield _CASCADE
-    yield from _describe_chance(harm, outcome, naming)
+    yield from _describe_chance(victims, outcome, naming)
     if clause := restart_group_clause(outcome.victims, naming.cluster.snapshot, naming.namespace):
         yield clause
 
 
-def _severity(loss: Loss) -> tuple[bool, ...]:
+def _severity(lost: VictimsByOrder) -> tuple[bool, ...]:
     """Return a sort key that is highest for a workload that surely stays down."""
-    is_permanent = bool(loss.most_pending) and not loss.were_pending
+    is_permanent = bool(lost.left_pending.max) and not lost.were_pending
     return (
-        is_permanent and loss.most_pending >= loss.of,
+        is_permanent and lost.left_pending.max >= lost.workload_size,
         is_permanent,
-        bool(loss.fewest_pending),
-        loss.most >= loss.of,
-        bool(loss.fewest),
+        bool(lost.left_pending.min),
+        lost.count.max >= lost.workload_size,
+        bool(lost.count.min),
     )
 
 
-def _describe_eviction(loss: Loss, naming: Naming) -> str:
+def _describe_eviction(lost: VictimsByOrder, naming: Naming) -> str:
     """Return how many pods a workload loses. If some order of events spares it, the most."""
-    if loss.fewest:
-        return f"evicts {_describe_lost_pods(loss, naming)}"
-    return f"may evict {_describe_lost_pods(replace(loss, fewest=loss.most), naming)}"
+    if lost.count.min:
+        return f"evicts {_describe_lost_pods(lost, lost.count, naming)}"
+    return f"may evict {_describe_lost_pods(lost, Range.of(lost.count.max), naming)}"
 
 
-def _describe_fate(loss: Loss, effect: Effect | None) -> str:
+def _describe_fate(workload: ObjectName, lost: VictimsByOrder, effect: Effect | None) -> str:
     """Return the end of a text on one workload's evictions, which says whether it comes back."""
-    if loss.workload.kind == BARE_POD:
+    count = lost.count
+    pending = lost.left_pending
+    size = lost.workload_size
+    # After "may evict", the sentence is about the worst case already.
+    is_certain = pending.min or not count.min
+    if workload.kind == BARE_POD:
         return ", which has no controller and would not come back"
     if effect and effect.failure_reason:
-        # After "may evict", the sentence is about the worst case already.
-        verb = "fails" if loss.fewest_pending or not loss.fewest else "may fail"
-        return f", and the {loss.workload.kind} {verb} for good: {effect.failure_reason}"
-    if loss.were_pending:
-        return f" after {inflect(loss.most, 'it has', 'they have')} started"
-    if loss.most_pending >= loss.of and (loss.fewest_pending >= loss.of or loss.of == 1):
-        # After "may evict", the sentence is about the worst case already.
-        is_certain = loss.fewest_pending or not loss.fewest
+        verb = "fails" if is_certain else "may fail"
+        return f", and the {workload.kind} {verb} for good: {effect.failure_reason}"
+    if lost.were_pending:
+        return f" after {inflect(count.max, 'it has', 'they have')} started"
+    if pending.max >= size and (pending.min >= size or size == 1):
         return f", which {'ends' if is_certain else 'may end'} with no running pod"
-    if loss.most_pending:
-        fewest = loss.fewest_pending if loss.fewest else loss.most_pending
-        return f", and {format_range(fewest, loss.most_pending)} would stay Pending"
-    if not loss.is_known:
+    if pending.max:
+        fewest = pending.min if count.min else pending.max
+        return f", and {format_range(fewest, pending.max)} would stay Pending"
+    if not lost.are_returns_known:
         return ""
     if effect and effect.has_outage and effect.down_seconds:
-        verb = "may be" if loss.fewest and effect.lowest.max else "is"
+        verb = "may be" if count.min and effect.lowest.max else "is"
         return f", which {verb} down for about {format_rounded(effect.down_seconds)}"
-    return f", and {inflect(loss.most, 'it comes', 'they come')} back"
+    return f", and {inflect(count.max, 'it comes', 'they come')} back"
 
 
-def _describe_other_losses(losses: Sequence[Loss], naming: Naming) -> str:
+def _describe_other_losses(by_workload: Mapping[ObjectName, VictimsByOrder], naming: Naming) -> str:
     """Return one text on the workloads that get no line of their own."""
-    verb = "evicts" if all(loss.fewest for loss in losses) else "may evict"
-    names = describe_workloads([loss.workload for loss in losses], naming)
+    losses = by_workload.values()
+    verb = "evicts" if all(lost.count.min for lost in losses) else "may evict"
+    names = describe_workloads(list(by_workload), naming)
     text = f"{verb} pods of {len(losses)} more workloads: {names}"
-    if short := sum(bool(loss.most_pending) for loss in losses):
+    if short := sum(bool(lost.left_pending.max) for lost in losses):
         return f"{text}. {short} of them may end with fewer pods"
-    return f"{text}. They come back" if all(loss.is_known for loss in losses) else text
+    return f"{text}. They come back" if all(lost.are_returns_known for lost in losses) else text
 
 
-def _describe_chance(harm: Harm, outcome: Outcome, naming: Naming) -> Iterator[str]:
+def _describe_chance(victims: VictimsByOrder, outcome: Outcome, naming: Naming) -> Iterator[str]:
     """Yield at most one text on how the victims depend on chance."""
-    named = {loss.workload for loss in outcome.harm_for_returning_pods.losses}
+    named = _victims_for_fates(outcome).by_workload()
     at_risk = [name for name in outcome.evicted_instead if name not in named]
     others = join_few_names([_describe_pods_of(name, naming) for name in at_risk], "or")
-    if outcome.has_varying_victims and harm.may_hit_any:
+    if outcome.has_varying_victims and outcome.may_hit_any:
         others = "any pod of lower priority"
+    losses = victims.by_workload().values()
+    total = victims.count
     # The line on the remaining workloads has no numbers, so the others do not add up to the total.
-    hides_total = len(harm.losses) > _MAX_LINES and harm.fewest < harm.most
-    if hides_total or sum(loss.most for loss in harm.losses) > harm.most:
-        text = f"timing decides which: {_format_victim_count(harm)} in all"
+    hides_total = len(losses) > _MAX_LINES and total.min < total.max
+    if hides_total or sum(lost.count.max for lost in losses) > total.max:
+        text = f"timing decides which: {_format_victim_count(victims)} in all"
         yield f"{text}, and it may pick {others} instead" if others else text
     elif others:
         yield f"timing may pick {others} instead"
 
 
-def _describe_wait_for_node(harm: Harm, outcome: Outcome) -> Iterator[str]:
+def _describe_wait_for_node(victims: VictimsByOrder, outcome: Outcome) -> Iterator[str]:
     """Yield a text if the evicted pods come back only once an autoscaler has added a node."""
-    if harm.losses and (autoscalers := join_all(outcome.awaited_autoscalers)):
-        wait = inflect(harm.most, "the evicted pod waits", "evicted pods wait")
-        yield f"{wait} until {autoscalers} has added a node"
+    autoscalers = {pod.awaited_autoscaler for pod in outcome.preempted_pods} - {""}
+    if victims.pods and autoscalers:
+        wait = inflect(victims.count.max, "the evicted pod waits", "evicted pods wait")
+        yield f"{wait} until {join_all(sorted(autoscalers))} has added a node"
 
 
-def _describe_lost_work(harm: Harm, naming: Naming) -> Iterator[str]:
+def _describe_lost_work(victims: VictimsByOrder, naming: Naming) -> Iterator[str]:
     """Yield how long the oldest evicted pod of a Job has run."""
-    pods = (naming.cluster.snapshot.get(Pod, key) for loss in harm.losses for key in loss.pods)
+    pods = (naming.cluster.snapshot.get(Pod, key) for key in {pod.key for pod in victims.pods})
     if seconds := max((work_seconds(pod, naming.cluster) for pod in pods if pod), default=0):
-        loses = inflect(harm.most, "the evicted pod loses", "evicted pods lose up to")
+        loses = inflect(victims.count.max, "the evicted pod loses", "evicted pods lose up to")
         yield f"{loses} {format_roughly(seconds)} of work"
 
 
 def _describe_budgets(outcome: Outcome, naming: Naming) -> Iterator[str]:
-    harm = outcome.harm
-    if broken := [*map(naming.short_name, harm.broken_budgets)]:
+    if broken := [*map(naming.short_name, outcome.always_broken_budgets)]:
         yield f"breaks {noun_and_names('PodDisruptionBudget', broken)}"
-    if at_risk := [*map(naming.short_name, harm.budgets_at_risk)]:
+    if at_risk := [*map(naming.short_name, outcome.budgets_at_risk)]:
         yield f"may break {noun_and_names('PodDisruptionBudget', at_risk)}"
 
 
-def _format_victim_count(harm: Harm) -> str:
-    return format_range(harm.fewest, harm.most, format_count(harm.most, "pod"))
+def _format_victim_count(victims: VictimsByOrder) -> str:
+    count = victims.count
+    return format_range(count.min, count.max, format_count(count.max, "pod"))
 
 
-def _describe_lost_pods(loss: Loss, naming: Naming) -> str:
+def _describe_lost_pods(lost: VictimsByOrder, count: Range, naming: Naming) -> str:
     """Return words such as "pod low", or "2 of the 6 pods of Deployment scorer"."""
-    perhaps = "" if loss.fewest else "perhaps "
-    workload = workload_in_words(loss.workload, naming)
-    if loss.workload.kind == BARE_POD:
+    name = lost.pods[0].workload
+    size = lost.workload_size
+    perhaps = "" if count.min else "perhaps "
+    workload = workload_in_words(name, naming)
+    if name.kind == BARE_POD:
         return f"{perhaps}{workload}"
-    if loss.were_pending:  # `of` leaves out its other Pending pods
-        pods = format_range(loss.fewest, loss.most, format_count(loss.most, "Pending pod"))
+    if lost.were_pending:  # `size` leaves out its other Pending pods
+        pods = format_range(count.min, count.max, format_count(count.max, "Pending pod"))
         return f"{pods} of {workload}"
-    if loss.of == 1:
+    if size == 1:
         return f"{perhaps}the only pod of {workload}"
-    if loss.fewest == loss.of:
-        quantifier = inflect(loss.of - 1, "both", f"all {loss.of}")  # "both" for two pods
+    if count.min == size:
+        quantifier = inflect(size - 1, "both", f"all {size}")  # "both" for two pods
         return f"{quantifier} pods of {workload}"
-    return f"{format_range(loss.fewest, loss.most)} of the {loss.of} pods of {workload}"
+    return f"{format_range(count.min, count.max)} of the {size} pods of {workload}"
 
 
 def workload_in_words(name: ObjectName, naming: Naming) -> str:

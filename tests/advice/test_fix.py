@@ -20,11 +20,13 @@ from kschedx.base.record import replace
 from kschedx.model.api.node import Taint
 from kschedx.model.cluster.wording.names import relative_name
 from kschedx.model.cluster.wording.references import ObjectName
+from kschedx.model.cluster.workloads.ownership import Owner
 from kschedx.output.render.text.card import write_what_to_do
 from kschedx.output.render.text.fixes import render_fix
 from kschedx.output.render.text.page import Page, Style
 from kschedx.output.reports.cards.card import WhatToDo
-from kschedx.replay.simulate.outcome import Evictions, Outcome, Stop, StopCode
+from kschedx.replay.simulate.outcome import Outcome, Stop, StopCode
+from kschedx.replay.simulate.victim import Aftermath, PreemptedPod
 from kschedx.rows.row import Label
 from tests.advice.found import texts
 from tests.builders import cluster, node, pod
@@ -39,7 +41,10 @@ LONG = Step("x", "x", command=command_line("kubectl " + "x" * 100))
 
 
 FITS = Outcome(ObjectName("Deployment", "default", "web"), 1, 1, 0, 0, 1, 1, nodes=("n1",))
-LOW = Evictions(ObjectName("Pod", "default", "low"), ("default/low",), of=1, returning=0)
+LOW_NAME = "Pod", "default", "low"
+LOW = PreemptedPod(
+    "default/low", ObjectName(*LOW_NAME), Owner(*LOW_NAME), 1, 0, "n1", Aftermath.GONE, False
+)
 
 
 class Unworded(KeyedEdit):
@@ -86,7 +91,7 @@ def screen(fixes: Fixes, *, details: bool = False, is_needed: bool = True) -> st
             {Label.RESULT: "is scheduled", Label.HARM: "that node", Label.ASK: "whoever runs"},
         ),
         (
-            Fix((RaisePriority(9, "high"),)).with_outcome(replace(FITS, evictions=(LOW,))),
+            Fix((RaisePriority(9, "high"),)).with_outcome(replace(FITS, preempted_pods=(LOW,))),
             "pod p .*PriorityClass high",
             {Label.RESULT: "n1", Label.HARM: "pod low.* not come back.* any pod of lower priority"},
         ),

@@ -14,7 +14,6 @@ from kschedx.base.record import replace
 from kschedx.changes.scenarios.drain.description import describe_drain
 from kschedx.changes.scenarios.drain.maintenance import SimulatedMaintenance
 from kschedx.model.cluster.clock import Timing
-from kschedx.model.cluster.status.readiness import WorkloadReadiness
 from tests.conformance.drains import maintenance_of, records
 
 RECORDS = {record["id"]: record for record in records("drains-1.35.jsonl.gz")}
@@ -42,8 +41,8 @@ def stays(name: str) -> set[str]:
 def readiness(name: str, workload: str) -> tuple[int, int, int]:
     """Ready pods before, at worst and at the end."""
     run = describe_drain(played(name))
-    found: WorkloadReadiness = next(each for each in run.workloads if each.workload == workload)
-    return found.before, found.lowest, found.after
+    found = next(each for each in run.workloads if str(each.workload) == workload)
+    return found.ready_before, found.lowest_ready, found.ready_after
 
 
 def test_1_all_nodes_are_cordoned_first_and_each_has_its_own_timeout() -> None:

@@ -560,7 +560,7 @@ class RefusalSolver(Solver[_RefusalEdits]):
 
     def _evicts_nobody(self, edits: Edits) -> bool:
         outcome = self._outcome(edits)
-        return self._reaches_goal(edits) and outcome is not None and not outcome.harm.most
+        return self._reaches_goal(edits) and outcome is not None and not outcome.may_preempt
 
     def _combine_steps(self, first: Edits, second: Edits, *, spares_others: bool = False) -> Edits:
         """Return both steps with the mildest amounts that work; empty if they make no good fix."""

@@ -219,8 +219,10 @@ class CommandsRun(Record, dict=True):
 
 def _without_own_pending_victims(outcome: Outcome) -> Outcome:
     """Leave out the workload's Pending pods that get a node just before new ones preempt them."""
-    kept = (lost for lost in outcome.evictions if lost.nodes or lost.workload != outcome.workload)
-    return replace(outcome, evictions=tuple(kept))
+    if any(pod.node for pod in outcome.preempted_pods if pod.workload == outcome.workload):
+        return outcome
+    kept = (pod for pod in outcome.preempted_pods if pod.workload != outcome.workload)
+    return replace(outcome, preempted_pods=tuple(kept))
 
 
 def _victims_may_vary(world: World) -> bool:

@@ -171,7 +171,7 @@ class OutcomeSimulator:
     def with_all_victims(self, edits: Edits, pod: Pod) -> Outcome | None:
         """Like `outcome_of`, but sample the chance that decides which pods are preempted."""
         outcome = self.outcome_of(edits, pod)
-        if edits and outcome and outcome.harm.most:
+        if edits and outcome and outcome.may_preempt:
             with Allowance(SearchKind.ROLLOUT_OF_FIX):
                 sampled = _run_experiment(self._experiment(edits, pod), edits, WantedOutcome.ANY)
                 return replace(sampled, next_rollout=outcome.next_rollout)
@@ -233,7 +233,7 @@ class OutcomeSimulator:
         if not of_edits.reaches_goal and (outcome.reaches_goal or of_edits.may_fail):
             return None
         # `try` does not blame the commands for the victims of a pod that waits already.
-        unlisted = {lost.workload for lost in outcome.evictions}
+        unlisted = {pod.workload for pod in (*outcome.moved_pods, *outcome.preempted_pods)}
         unlisted -= {effect.workload for effect in outcome.effects}
         earlier = (effect for effect in of_edits.effects if effect.workload in unlisted)
         return replace(

@@ -190,11 +190,11 @@ def _effect_rows(fix: Fix, scope: FixScope, restart: RestartPrice) -> Iterator[R
     else:
         rollout = RolloutAfterFix.NEW if restart.starts_rollout else RolloutAfterFix.RUNNING
         yield from outcome_rows(fix.outcome, scope, rollout, _name_new_place(fix))
-        # The baseline is the outcome without the fix. `harm.most` counts evictions at worst.
+        # The baseline is the outcome without the fix.
         avoids_evictions = (
             scope.outcome_without_fix
             and scope.outcome_without_fix.victims
-            and not fix.outcome.harm.most
+            and not fix.outcome.may_preempt
         )
         if avoids_evictions and AddNode.code in fix.codes and not scope.is_new_pod:
             yield Row(Label.UNSURE, "until the new nodes are Ready, the evictions may still happen")

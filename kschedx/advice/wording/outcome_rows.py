@@ -6,8 +6,7 @@ order. `scope.outcome_without_fix` is the outcome without the fix, so that harm 
 is not blamed on the fix.
 
 `outcome.stop` is what keeps the workload from getting further, or None. `outcome.not_checked` says
-why the result is unknown, and is empty if it is known. `outcome.harm.most` is the highest number of
-evicted pods in any order of events.
+why the result is unknown, and is empty if it is known.
 """
 
 import enum
@@ -89,7 +88,7 @@ def _result_rows(
     shown = outcome.best_case if outcome.may_fail else outcome
     scale_up = describe_added_nodes(shown)  # Words such as "Karpenter adds 2 nodes", or empty.
     text = _describe_achievement(shown, scope, rollout, "" if scale_up else where)
-    if scope.outcome_without_fix and scope.outcome_without_fix.victims and not outcome.harm.most:
+    if scope.outcome_without_fix and scope.outcome_without_fix.victims and not outcome.may_preempt:
         text += ", without an eviction"
     if scale_up:
         text = f"{scale_up}, and {text}"
@@ -179,14 +178,16 @@ def _harm_rows(outcome: Outcome, scope: FixScope) -> Iterator[Row]:
     """Yield the fix's costs: fewer Ready pods, evictions, Pending pods and stuck rollouts."""
     baseline = scope.outcome_without_fix
     yield from (dip.row for dip in Dip.all_of(outcome, scope, baseline))
-    if outcome.victims and baseline and baseline.harm.summary_key == outcome.harm.summary_key:
+    if outcome.victims and baseline and baseline.harm_key == outcome.harm_key:
         yield Row(Label.NOTE, f"still {all_victims(outcome, scope)}, as without this fix")
     else:
         yield from eviction_rows(outcome, scope)
     # Other pods that stay Pending get a row only if neither the evictions nor the baseline have as
     # many.
     displaced_anyway = baseline.displaced if baseline else ()
-    if len(outcome.displaced) > max(outcome.harm.most_pending, len(displaced_anyway)):
+    if len(outcome.displaced) > max(
+        outcome.victims_by_order.left_pending.max, len(displaced_anyway)
+    ):
         yield Row(
             Label.HARM,
             f"leaves {scope.describe_pods(outcome.displaced)} Pending",
@@ -245,7 +246,7 @@ def drain_rows(outcome: Outcome, end_state: DrainEndState, scope: FixScope) -> I
     # Preemptions are listed only if they do more harm than without the fix.
     newly_broken_budgets = set(outcome.broken_budgets) - set(baseline.broken_budgets)
     going_down = {effect.workload for effect in worse_effects if effect.has_outage}
-    causes_outage = any(evictions.workload in going_down for evictions in outcome.preempted)
+    causes_outage = any(pod.workload in going_down for pod in outcome.preempted_pods)
     if newly_broken_budgets or causes_outage or set(outcome.victims) - set(baseline.victims):
         yield from eviction_rows(outcome, scope, with_fates=False)
     if outcome.assumptions:

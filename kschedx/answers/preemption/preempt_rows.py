@@ -6,6 +6,7 @@ labelled line, and a row that is a "detail" is shown only with --details. The vi
 scheduler's preemption for the pod alone.
 """
 
+from collections import Counter
 from collections.abc import Iterator
 
 from kschedx.advice.edits.edit import FixScope
@@ -17,13 +18,14 @@ from kschedx.diagnosis.diagnoses.scheduler.undecided import quoted_error
 from kschedx.diagnosis.remark import ignored_fields_sentence
 from kschedx.model.api.pod import Pod
 from kschedx.model.cluster.wording.references import ObjectName
+from kschedx.model.cluster.workloads.ownership import Owner
 from kschedx.model.cluster.workloads.pod_workload import workload_kind_and_name
 from kschedx.output.reports.explanation import ReportedDiagnosis
 from kschedx.output.reports.preempt_dry_run import PreemptionDryRun
 from kschedx.output.reports.victim_table import VictimTable, victim_table
 from kschedx.output.reports.victims import EvictedPod, HigherPriority
 from kschedx.replay.simulate.effect import BARE_POD
-from kschedx.replay.simulate.outcome import Evictions, Outcome
+from kschedx.replay.simulate.outcome import Outcome
 from kschedx.replay.simulate.victim import Aftermath, PreemptedPod
 from kschedx.rows.evictions import eviction_rows, rows_beside_victims, victim_rows
 from kschedx.rows.outcomes import what_stops_the_rest, why_uncertain
@@ -78,7 +80,7 @@ def describe_victims(
     if not table.pods:  # Only pods that are Pending now are evicted, after they have started.
         return Victims((*rows, *eviction_rows(outcome, scope, Label.PREEMPTION)))
     rows += rows_beside_victims(outcome, scope)
-    if dry_run.budgets_read and not outcome.harm.may_break_budget:
+    if dry_run.budgets_read and not (outcome.broken_budgets or outcome.budgets_at_risk):
         rows.append(Row(Label.PREEMPTION, "breaks no PodDisruptionBudget", is_from_simulation=True))
     if scope.cluster.snapshot.lacks_pods:
         rows.append(Row(Label.UNSURE, "the input lacks some pods, so others may be evicted"))
@@ -97,7 +99,7 @@ def rows_repeating_table(
     of_table = result.outcome_of_evictions
     if not (of_fix and of_table and victims.table.pods):
         return ()
-    if of_fix.harm.summary_key != of_table.harm.summary_key:
+    if of_fix.harm_key != of_table.harm_key:
         return ()
     return tuple(victim_rows(of_fix, scope))
 
@@ -177,9 +179,11 @@ def _outcome_of_dry_run(
     evicted = (higher or dry_run).evicted
     if not (evicted and dry_run.enabled):  # `enabled`: whether the scheduler preempts at all
         return None
-    by_workload: dict[ObjectName, list[EvictedPod]] = {}
-    for victim in evicted:
-        by_workload.setdefault(_workload_of(victim.pod.key, scope), []).append(victim)
+    namespaces = {victim.pod.key.partition("/")[0] for victim in evicted}
+    on_nodes = (
+        pods for name in namespaces for pods in scope.cluster.pods_in_namespace(name).values()
+    )
+    sizes = Counter(_workload_of(pod.key, scope) for pods in on_nodes for pod in pods)
     # The dry run is about one pod, which gets its node.
     return Outcome(
         _workload_of(dry_run.pod.key, scope),
@@ -189,24 +193,27 @@ def _outcome_of_dry_run(
         lowest_ready=0,
         waiting=1,
         placed=1,
-        evictions=tuple(
-            _summarize_evictions(workload, victims, scope)
-            for workload, victims in by_workload.items()
-        ),
         broken_budgets=higher.budgets_violated if higher else dry_run.budgets_violated,
-        preempted_pods=tuple(_as_preempted(victim, scope) for victim in evicted),
+        preempted_pods=tuple(_as_preempted(victim, sizes, scope) for victim in evicted),
     )
 
 
-def _as_preempted(victim: EvictedPod, scope: FixScope) -> PreemptedPod:
-    """Return a victim of the dry run in the form that a simulation gives to its victims."""
+def _as_preempted(victim: EvictedPod, sizes: Counter[ObjectName], scope: FixScope) -> PreemptedPod:
+    """Return a victim of the dry run in the form that a simulation gives to its victims.
+
+    `sizes` counts the pods that each workload has on nodes.
+    """
     key = victim.pod.key
     if not victim.recreated:
         aftermath = Aftermath.GONE
     else:
         aftermath = Aftermath.MOVES if victim.nodes else Aftermath.STAYS_PENDING
     node = scope.cluster.snapshot.all(Pod)[key].spec.node_name
-    return PreemptedPod(key, _workload_of(key, scope), victim.pod.priority, node, aftermath)
+    name = _workload_of(key, scope)
+    owner = Owner(name.kind, name.namespace, name.name)
+    return PreemptedPod(
+        key, name, owner, sizes[name], victim.pod.priority, node, aftermath, bool(victim.nodes)
+    )
 
 
 def _workload_of(key: str, scope: FixScope) -> ObjectName:
@@ -215,18 +222,3 @@ def _workload_of(key: str, scope: FixScope) -> ObjectName:
     pod = snapshot.all(Pod)[key]
     kind, name = workload_kind_and_name(pod, snapshot)
     return ObjectName(kind if pod.metadata.controller else BARE_POD, pod.namespace, name)
-
-
-def _summarize_evictions(
-    workload: ObjectName, victims: list[EvictedPod], scope: FixScope
-) -> Evictions:
-    """Return the summary of one workload's victims, out of all its pods on nodes."""
-    by_node = scope.cluster.pods_in_namespace(workload.namespace)
-    placed = (pod.key for pods in by_node.values() for pod in pods)
-    return Evictions(
-        workload,
-        tuple(victim.pod.key for victim in victims),
-        of=sum(_workload_of(key, scope) == workload for key in placed),
-        returning=sum(bool(victim.nodes) for victim in victims),
-        priority=max(victim.pod.priority for victim in victims),
-    )

@@ -82,7 +82,7 @@ def victim_rows(evidence: Evidence) -> tuple[Row, ...]:
 def outcome_with_victims(evidence: Evidence) -> Outcome | None:
     """Return the result of the simulation of waiting, if the pod's workload evicts pods in it."""
     outcome = evidence.waiting_outcome
-    if outcome is None or outcome.not_checked or not outcome.harm.most:
+    if outcome is None or outcome.not_checked or not outcome.may_preempt:
         return None
     return outcome
 

@@ -7,7 +7,6 @@ from kschedx.model.cluster.admission.pod_creation import NotCreated
 from kschedx.model.cluster.nodes.dead_nodes import DeadNodes
 from kschedx.model.cluster.nodes.held_nodes import HeldNode
 from kschedx.model.cluster.nodes.pools import Pool
-from kschedx.model.cluster.status.readiness import WorkloadReadiness
 from kschedx.model.cluster.storage.attachments import AttachedElsewhere
 from kschedx.model.cluster.wording.references import (
     ObjectIdentity,
@@ -104,46 +103,6 @@ class PoolJson(Record):
             machine_type=pool.machine_type,
             autoscaler=pool.autoscaler,
             maximum=pool.maximum,
-        )
-
-
-@published_form_of(WorkloadReadiness)
-class WorkloadReadinessJson(Record):
-    """The number of a workload's Ready pods over time. Terminating pods do not count."""
-
-    workload: str
-    """The workload's kind and name, such as "Deployment prod/web".
-
-    A pod without a controller is its own workload, such as "Pod prod/report".
-    """
-    before: int
-    lowest: int
-    """The lowest number of Ready pods at any time."""
-    after: int
-    pending: tuple[str, ...]
-    """The workload's pods that have no node when the simulation ends.
-
-    Pods that were already pending at the start are left out.
-    """
-    reason: str
-    """The reason why pods are pending, or why the workload has fewer Ready pods."""
-    recreated: bool
-    """Whether the simulation replaces this workload's lost pods.
-
-    It does so only if kschedx models the workload's controller. If false, `after` counts only the
-    pods that existed at the start.
-    """
-
-    @classmethod
-    def convert(cls, readiness: WorkloadReadiness) -> Self:
-        return cls(
-            workload=readiness.workload,
-            before=readiness.before,
-            lowest=readiness.lowest,
-            after=readiness.after,
-            pending=readiness.pending,
-            reason=readiness.reason,
-            recreated=readiness.recreated,
         )
 
 

@@ -10,10 +10,11 @@ from kschedx.changes.scenarios.drain.report import (
     DrainEvent,
     DrainOutcome,
     DrainRun,
+    why_short,
 )
 from kschedx.model.cluster.clock import Seconds
-from kschedx.model.cluster.status.readiness import WorkloadReadiness
 from kschedx.output.published.forms import published_form_of
+from kschedx.output.published.outcomes import WorkloadReadinessJson
 from kschedx.replay.simulate.outcome import Outcome
 
 
@@ -161,7 +162,7 @@ class DrainRunJson(Record):
 
     For a run that did not finish, this is the time until the cluster stopped changing.
     """
-    workloads: tuple[WorkloadReadiness, ...]
+    workloads: tuple[WorkloadReadinessJson, ...]
     """The workloads that the drain affects.
 
     A workload is affected if one of its pods left a drained node, could not leave it, or was
@@ -188,8 +189,13 @@ class DrainRunJson(Record):
             timeline=run.timeline,
             not_checked=run.not_checked,
             seconds=run.seconds,
-            workloads=run.workloads,
-            workload_outcomes=run.workload_outcomes,
+            workloads=tuple(
+                WorkloadReadinessJson.convert(
+                    outcome, reason=why_short(outcome), recreated=not outcome.not_checked
+                )
+                for outcome in run.workloads
+            ),
+            workload_outcomes=run.workloads,
             lost_claims=run.lost_claims,
             reason=run.reason,
         )

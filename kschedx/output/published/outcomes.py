@@ -1,25 +1,26 @@
 """The published form of what a simulation does to each workload."""
 
+from collections.abc import Iterable, Iterator
+from itertools import starmap
 from typing import Self
 
 from kschedx.base.record import Record
 from kschedx.model.cluster.clock import Seconds
 from kschedx.model.cluster.wording.references import ObjectName
+from kschedx.model.cluster.workloads.ownership import Owner
 from kschedx.output.published.forms import published_form_of
 from kschedx.replay.simulate.effect import Effect, Range
 from kschedx.replay.simulate.events import Disruption
 from kschedx.replay.simulate.outcome import (
     AdmissionStage,
     DrainEndState,
-    Evictions,
-    Harm,
-    Loss,
     Outcome,
     PoolGrowth,
     QueueEndState,
     Stop,
     StopCode,
 )
+from kschedx.replay.simulate.victim import PreemptedPod, VictimsByOrder
 
 
 @published_form_of(Range)
@@ -74,6 +75,45 @@ class EffectJson(Record):
         )
 
 
+class WorkloadReadinessJson(Record):
+    """The number of a workload's Ready pods over time. Terminating pods do not count."""
+
+    workload: str
+    """The workload's kind and name, such as "Deployment prod/web".
+
+    A pod without a controller is its own workload, such as "Pod prod/report".
+    """
+    before: int
+    lowest: int
+    """The lowest number of Ready pods at any time."""
+    after: int
+    pending: tuple[str, ...]
+    """The workload's pods that have no node when the simulation ends.
+
+    Pods that were already pending at the start are left out.
+    """
+    reason: str
+    """The reason why pods are pending, or why the workload has fewer Ready pods."""
+    recreated: bool
+    """Whether the simulation replaces this workload's lost pods.
+
+    It does so only if kschedx models the workload's controller. If false, `after` counts only the
+    pods that existed at the start.
+    """
+
+    @classmethod
+    def convert(cls, outcome: Outcome, *, reason: str = "", recreated: bool = True) -> Self:
+        return cls(
+            workload=str(outcome.workload),
+            before=outcome.ready_before,
+            lowest=outcome.lowest_ready,
+            after=outcome.ready_after,
+            pending=outcome.pending_replacements,
+            reason=reason,
+            recreated=recreated,
+        )
+
+
 @published_form_of(Stop)
 class StopJson(Record):
     """What keeps the rest of a workload's pods from becoming Ready at the wanted revision."""
@@ -102,7 +142,6 @@ class PoolGrowthJson(Record):
         return cls(pool=growth.pool, count=growth.count, autoscaler=growth.autoscaler)
 
 
-@published_form_of(Evictions)
 class EvictionsJson(Record):
     """The running pods that one workload loses."""
 
@@ -119,18 +158,22 @@ class EvictionsJson(Record):
     """Whether the fix itself evicts them. Otherwise, the scheduler preempts them."""
 
     @classmethod
-    def convert(cls, evictions: Evictions) -> Self:
-        return cls(
-            workload=evictions.workload,
-            pods=evictions.pods,
-            of=evictions.of,
-            returning=evictions.returning,
-            priority=evictions.priority,
-            is_move=evictions.is_move,
-        )
+    def by_owner(cls, victims: Iterable[PreemptedPod], *, is_move: bool) -> Iterator[Self]:
+        groups: dict[Owner, list[PreemptedPod]] = {}
+        for pod in victims:
+            groups.setdefault(pod.owner, []).append(pod)
+        for pods in groups.values():
+            returns = [pod.returns for pod in pods]
+            yield cls(
+                workload=pods[0].workload,
+                pods=tuple(pod.key for pod in pods),
+                of=pods[0].owner_size,
+                returning=None if None in returns else returns.count(True),
+                priority=max(pod.priority for pod in pods),
+                is_move=is_move,
+            )
 
 
-@published_form_of(Loss)
 class LossJson(Record):
     """The fewest and the most running pods that preemption takes from one workload."""
 
@@ -144,22 +187,21 @@ class LossJson(Record):
     """The number of evicted pods that are known not to get a node again, at most."""
 
     @classmethod
-    def convert(cls, loss: Loss) -> Self:
+    def convert(cls, workload: ObjectName, lost: VictimsByOrder) -> Self:
         return cls(
-            workload=loss.workload,
-            fewest=loss.fewest,
-            most=loss.most,
-            of=loss.of,
-            fewest_pending=loss.fewest_pending,
-            most_pending=loss.most_pending,
+            workload=workload,
+            fewest=lost.count.min,
+            most=lost.count.max,
+            of=lost.workload_size,
+            fewest_pending=lost.left_pending.min,
+            most_pending=lost.left_pending.max,
         )
 
 
-@published_form_of(Harm)
 class HarmJson(Record):
     """What preemption costs, over all simulated orders of events."""
 
-    losses: tuple[Loss, ...]
+    losses: tuple[LossJson, ...]
     fewest: int
     most: int
     """The number of evicted pods of all workloads together, at most."""
@@ -174,16 +216,17 @@ class HarmJson(Record):
     """Whether more workloads of lower priority may lose pods than `evictedInstead` can name."""
 
     @classmethod
-    def convert(cls, harm: Harm) -> Self:
+    def convert(cls, outcome: Outcome) -> Self:
+        victims = outcome.victims_by_order
         return cls(
-            losses=harm.losses,
-            fewest=harm.fewest,
-            most=harm.most,
-            fewest_pending=harm.fewest_pending,
-            most_pending=harm.most_pending,
-            broken_budgets=harm.broken_budgets,
-            budgets_at_risk=harm.budgets_at_risk,
-            may_hit_any=harm.may_hit_any,
+            losses=tuple(starmap(LossJson.convert, victims.by_workload().items())),
+            fewest=victims.count.min,
+            most=victims.count.max,
+            fewest_pending=victims.left_pending.min,
+            most_pending=victims.left_pending.max,
+            broken_budgets=outcome.always_broken_budgets,
+            budgets_at_risk=outcome.budgets_at_risk,
+            may_hit_any=outcome.may_hit_any,
         )
 
 
@@ -263,14 +306,14 @@ class OutcomeJson(Record):
     """What stops the remaining pods; null if all pods are Ready at the wanted revision."""
     added_nodes: tuple[PoolGrowth, ...]
     """The nodes that autoscalers add, and that the workload's or the evicted pods get."""
-    evictions: tuple[Evictions, ...]
+    evictions: tuple[EvictionsJson, ...]
     evicted_instead: tuple[ObjectName, ...]
     """Further workloads whose pods the scheduler may choose as victims instead."""
     cascades: bool
     """Whether evicted pods preempt in turn."""
     broken_budgets: tuple[str, ...]
     """The PodDisruptionBudgets that the evictions violate, as "namespace/name"."""
-    harm_range: Harm | None
+    harm_range: HarmJson | None
     """The least and the most that preemption costs; null if the order of events does not matter."""
     others_placed: tuple[str, ...]
     """The waiting pods of other workloads that get a new or changed node."""
@@ -304,11 +347,14 @@ class OutcomeJson(Record):
             replaces_pods=outcome.replaces_pods,
             stop=outcome.stop,
             added_nodes=outcome.added_nodes,
-            evictions=outcome.evictions,
+            evictions=(
+                *EvictionsJson.by_owner(outcome.moved_pods, is_move=True),
+                *EvictionsJson.by_owner(outcome.preempted_pods, is_move=False),
+            ),
             evicted_instead=outcome.evicted_instead,
             cascades=outcome.cascades,
             broken_budgets=outcome.broken_budgets,
-            harm_range=outcome.harm_range,
+            harm_range=HarmJson.convert(outcome) if outcome.preempted_by_order else None,
             others_placed=outcome.others_placed,
             assumptions=outcome.assumptions,
             not_checked=outcome.not_checked,

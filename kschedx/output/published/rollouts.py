@@ -18,8 +18,8 @@ from kschedx.changes.scenarios.rollout.report import (
     Wait,
 )
 from kschedx.model.cluster.clock import Seconds
-from kschedx.model.cluster.status.readiness import WorkloadReadiness
 from kschedx.output.published.forms import published_form_of
+from kschedx.output.published.outcomes import WorkloadReadinessJson
 from kschedx.replay.simulate.controllers.facts import StrategyStep
 from kschedx.replay.simulate.outcome import Outcome
 
@@ -157,7 +157,7 @@ class RolloutRunJson(Record):
     """The PodDisruptionBudgets that preemption violates, as "namespace/name"."""
     displaced: tuple[str, ...]
     """Pods of other workloads that ran before and are Pending at the end."""
-    ready: WorkloadReadiness | None
+    ready: WorkloadReadinessJson | None
     """The number of the workload's Ready pods before the rollout, at its lowest and after."""
     step: int
     """The step at which the rollout stops, counted from 1. Each step updates one pod."""
@@ -184,7 +184,7 @@ class RolloutRunJson(Record):
             updated=run.updated,
             broken_budgets=run.broken_budgets,
             displaced=run.displaced,
-            ready=run.ready,
+            ready=None if run.is_refused else WorkloadReadinessJson.convert(run.end_state),
             step=run.step,
         )
 

@@ -174,7 +174,8 @@ class PreemptReport(PreemptionDryRun, kw_only=True):
         rollout = f"the rollout that gives it {self._assumed_class}"
         if outcome.not_checked:
             return f"It is not known whom {rollout} would evict."
-        victims = describe_victim_count(outcome.harm.fewest, outcome.harm.most)
+        evicted = outcome.victims_by_order.count
+        victims = describe_victim_count(evicted.min, evicted.max)
         return self._with_permanent_harm(f"In {rollout}, {victims}.")
 
     def _with_permanent_harm(self, sentence: str) -> str:
@@ -227,10 +228,10 @@ class PreemptReport(PreemptionDryRun, kw_only=True):
         outcome = self._checked_outcome
         # This pod may fit as it is, while other pods of its workload still have to evict.
         # `harm.most` is the largest number of victims in any simulated order of events.
-        if self.winners and not (outcome and outcome.harm.most) and not self.helps_only_some:
+        if self.winners and not (outcome and outcome.may_preempt) and not self.helps_only_some:
             assumed = f"with {self._assumed_class}, " if self.is_class_assumed else ""
             return f"Not needed: {assumed}{self._subject} {self.dry_run_result}."
-        answer = self._answer if outcome is None or outcome.harm.most or self.nominated else "No"
+        answer = self._answer if outcome is None or outcome.may_preempt or self.nominated else "No"
         assumed = f", with {self._assumed_class}" if self.is_class_assumed else ""
         return f"{answer}{assumed}: {self._describe_result()}"
 
@@ -259,7 +260,8 @@ class PreemptReport(PreemptionDryRun, kw_only=True):
             victims = describe_victim_count(count, count)
         else:
             progress = describe_progress(outcome, self._subject)
-            victims = describe_victim_count(outcome.harm.fewest, outcome.harm.most)
+            evicted = outcome.victims_by_order.count
+            victims = describe_victim_count(evicted.min, evicted.max)
         return self._with_permanent_harm(f"{progress}, and {victims}.")
 
     def _verdict_without_node(self) -> str:

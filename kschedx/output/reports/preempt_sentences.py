@@ -91,12 +91,12 @@ def _permanent_harms(
     outcome: Outcome | None, left_short: Sequence[Effect], table: VictimTable
 ) -> Iterator[tuple[ObjectName, tuple[str, str]]]:
     """Yield each workload that does not recover from the evictions, with the words for that."""
-    losses = {loss.workload: loss for loss in outcome.harm.losses} if outcome else {}
+    losses = outcome.victims_by_order.by_workload() if outcome else {}
     for effect in left_short:
-        loss = losses.get(effect.workload)
-        if loss and loss.fewest_pending >= max(loss.of, 1):
+        lost = losses.get(effect.workload)
+        if lost and lost.left_pending.min >= max(lost.workload_size, 1):
             yield effect.workload, _STAYS_DOWN
-        elif loss.fewest_pending if loss else effect.always_ends_with_fewer_pods:
+        elif lost.left_pending.min if lost else effect.always_ends_with_fewer_pods:
             yield effect.workload, _STAYS_SHORT
         else:
             yield (
@@ -104,9 +104,9 @@ def _permanent_harms(
                 _MAY_STAY_DOWN if effect.ends_with_no_ready_pod else _MAY_STAY_SHORT,
             )
     for line in table.pods:
-        loss = losses.get(line.workload)
+        lost = losses.get(line.workload)
         # If chance picks the victims, the table has only one run, and others may spare this pod.
-        is_certain = not table.chance or bool(loss and loss.fewest_pending)
+        is_certain = not table.chance or bool(lost and lost.left_pending.min)
         if line.aftermath is Aftermath.FAILS_JOB:
             yield line.workload, _FAILS if is_certain else _MAY_FAIL
         elif line.aftermath is Aftermath.GONE:

@@ -99,10 +99,9 @@ class VictimTable(Record):
 def victim_table(outcome: Outcome, cluster: ClusterView) -> VictimTable:
     """Return the table of the outcome's victims. `cluster` is the state before the evictions."""
     order = list(AFTERMATH_WORDS)
-    pod_counts = {lost.workload: lost.of for lost in outcome.preempted}
     victims = sorted(
         outcome.preempted_pods,
-        key=lambda pod: (order.index(pod.aftermath), pod_counts[pod.workload] > 1, pod.key),
+        key=lambda pod: (order.index(pod.aftermath), pod.owner_size > 1, pod.key),
     )
     has_priorities = PRIORITY not in cluster.snapshot.unknown_fields_in(Pod)
     # The Job controller waits 10 seconds or more before it replaces a pod, which is not simulated.
@@ -118,7 +117,7 @@ def victim_table(outcome: Outcome, cluster: ClusterView) -> VictimTable:
         words = AFTERMATH_WORDS[victim.aftermath]
         if new_node and new_node != victim.node:
             words = f"moves to {new_node}"
-        remarks = _remarks(victim, pod_counts[victim.workload], cluster)
+        remarks = _remarks(victim, cluster)
         line = VictimLine(
             pod=victim.key,
             workload=victim.workload,
@@ -129,7 +128,7 @@ def victim_table(outcome: Outcome, cluster: ClusterView) -> VictimTable:
             then="; ".join((words, *remarks)),
         )
         lines.append(line)
-    may_hit_any = outcome.harm.may_hit_any or (has_late_pod and outcome.waiting > 1)
+    may_hit_any = outcome.may_hit_any or (has_late_pod and outcome.waiting > 1)
     chance = _describe_chance(outcome, victims, may_hit_any=may_hit_any) if lines else ""
     return table_of_lines(lines, chance)
 
@@ -150,12 +149,12 @@ def _is_replaced_late(victim: PreemptedPod) -> bool:
     return is_job and victim.aftermath is Aftermath.MOVES
 
 
-def _remarks(victim: PreemptedPod, pod_count: int, cluster: ClusterView) -> Iterator[str]:
-    """Yield what makes the eviction worse. `pod_count` counts the workload's pods on nodes."""
+def _remarks(victim: PreemptedPod, cluster: ClusterView) -> Iterator[str]:
+    """Yield what makes the eviction worse."""
     pod = cluster.snapshot.get(Pod, victim.key)
     if seconds := work_seconds(pod, cluster) if pod else 0:
         yield f"loses {format_roughly(seconds)} of work"
-    elif pod_count == 1 and victim.aftermath not in (Aftermath.GONE, Aftermath.FAILS_JOB):
+    elif victim.owner_size == 1 and victim.aftermath not in (Aftermath.GONE, Aftermath.FAILS_JOB):
         yield "its only pod"
 
 
@@ -163,13 +162,13 @@ def _describe_chance(
     outcome: Outcome, victims: Sequence[PreemptedPod], *, may_hit_any: bool
 ) -> str:
     """Return the sentence on who else may be hit; empty if the victims are certain."""
-    harm = outcome.harm
+    count = outcome.victims_by_order.count
     other_pods = outcome.possible_victims.difference(victim.key for victim in victims)
-    if not (other_pods or outcome.evicted_instead or may_hit_any or harm.fewest < harm.most):
+    if not (other_pods or outcome.evicted_instead or may_hit_any or count.min < count.max):
         return ""
-    opening = f"Chance picks the {inflect(harm.most, 'victim', 'victims')}, and this is one run."
+    opening = f"Chance picks the {inflect(count.max, 'victim', 'victims')}, and this is one run."
     # The workloads that may end up short come first, as the list may be cut.
-    short = {loss.workload for loss in harm.losses if loss.most_pending}
+    short = {pod.workload for pod in outcome.victims_by_order.pods if pod.returns is False}
     others = sorted(outcome.evicted_instead, key=lambda name: (name not in short, name))
     names = [name.key for name in others if name != outcome.workload]
     if may_hit_any:

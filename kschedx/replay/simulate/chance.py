@@ -22,12 +22,12 @@ from kschedx.model.api.policy import PodDisruptionBudget
 from kschedx.model.cluster.clock import Seconds, Timing
 from kschedx.model.cluster.views.pod_view import PodView
 from kschedx.model.cluster.workloads.ownership import Owner
-from kschedx.replay.simulate.end_state import evictions_by_workload
 from kschedx.replay.simulate.initial_state import InitialState
 from kschedx.replay.simulate.live_pod import LivePod
 from kschedx.replay.simulate.orders import Choices, seed_of
 from kschedx.replay.simulate.other_pods import may_run_on
-from kschedx.replay.simulate.outcome import Harm, Outcome
+from kschedx.replay.simulate.outcome import Outcome
+from kschedx.replay.simulate.victim_reader import victims_by_owner
 from kschedx.replay.simulate.world import World
 
 MAX_NODES_FOR_SAMPLING: Final = 50
@@ -128,8 +128,8 @@ class VictimSearch:
     def __init__(self, outcomes: Sequence[Outcome], world: World) -> None:
         """`outcomes` are those known so far, and `world` is the end state of the first one."""
         self._outcomes = list(outcomes)
-        self._harm = Harm.across(outcomes)
-        self._distinct_harms = {outcome.harm.summary_key for outcome in outcomes}
+        self._combined = outcomes[0].with_victims_of(outcomes)
+        self._distinct_harms = {outcome.harm_key for outcome in outcomes}
         self._preemptors = _preemptors(world)
         self._has_several_preemptions = world.evictions.total() > 1
         self._is_large_cluster = len(world.cluster.nodes) > MAX_NODES_FOR_SAMPLING
@@ -143,7 +143,7 @@ class VictimSearch:
         victims_may_vary = self._has_several_preemptions or any(
             outcome.evicted_instead for outcome in self._outcomes
         )
-        if not (self._harm.losses and victims_may_vary):
+        if not (self._combined.may_preempt and victims_may_vary):
             return True
         needed = SAMPLES_WITHOUT_CHANGE + _SAMPLES_PER_OUTCOME * len(self._distinct_harms)
         return self._sample_count - self._last_sample_with_new_harm >= needed
@@ -161,11 +161,11 @@ class VictimSearch:
         """Record the outcome and the end state of one more sample."""
         self._sample_count += 1
         self._outcomes.append(outcome)
-        self._distinct_harms.add(outcome.harm.summary_key)
+        self._distinct_harms.add(outcome.harm_key)
         self._preemptors |= _preemptors(world)
-        previous_harm = self._harm
-        self._harm = Harm.across(self._outcomes)
-        if self._harm.summary_key != previous_harm.summary_key:
+        previous = self._combined
+        self._combined = outcome.with_victims_of(self._outcomes)
+        if self._combined.harm_key != previous.harm_key:
             self._last_sample_with_new_harm = self._sample_count
 
     def outcome(self, before: InitialState) -> Outcome:
@@ -194,23 +194,25 @@ def _with_all_at_risk(
     outcome: Outcome, preemptors: Sequence[PodView], before: InitialState
 ) -> Outcome:
     """Add the workloads and budgets that `preemptors` may hit in orders that were not simulated."""
-    harm = outcome.harm
+    victims = outcome.victims_by_order
+    outcome = replace(outcome, preempted_by_order=victims.orders)
     possible_victims = list(islice(_possible_victims(preemptors, before), _MAX_PODS_AT_RISK))
-    may_hit_any = replace(outcome, harm_range=replace(harm, may_hit_any=True))
+    may_hit_any = replace(outcome, may_hit_any=True)
     if len(possible_victims) == _MAX_PODS_AT_RISK:
         return may_hit_any
-    already_hit = {loss.workload for loss in harm.losses}
-    groups = evictions_by_workload(possible_victims, before).values()
-    at_risk = [group for group in groups if group.workload not in already_hit]
+    already_hit = {pod.workload for pod in victims.pods}
+    groups = victims_by_owner(possible_victims, before).values()
+    at_risk = [pods for pods in groups if pods[0].workload not in already_hit]
     if len(at_risk) > _MAX_WORKLOADS_AT_RISK:
         return may_hit_any
 
-    workloads = {*outcome.evicted_instead, *(group.workload for group in at_risk)}
-    pod_keys = (key for group in at_risk for key in group.pods)
-    budgets = {*harm.budgets_at_risk, *_budgets_broken_by_evicting(pod_keys, before)}
-    budgets.difference_update(harm.broken_budgets)
-    harm = replace(harm, budgets_at_risk=tuple(sorted(budgets)))
-    return replace(outcome, evicted_instead=tuple(sorted(workloads)), harm_range=harm)
+    workloads = {*outcome.evicted_instead, *(pods[0].workload for pods in at_risk)}
+    pod_keys = (pod.key for pods in at_risk for pod in pods)
+    budgets = {*outcome.budgets_at_risk, *_budgets_broken_by_evicting(pod_keys, before)}
+    budgets.difference_update(outcome.always_broken_budgets)
+    return replace(
+        outcome, evicted_instead=tuple(sorted(workloads)), budgets_at_risk=tuple(sorted(budgets))
+    )
 
 
 def _possible_victims(preemptors: Sequence[PodView], before: InitialState) -> Iterator[LivePod]:

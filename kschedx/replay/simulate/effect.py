@@ -27,8 +27,8 @@ class Range(Record):
     max: int
 
     @classmethod
-    def of(cls, number: int) -> Range:
-        return cls(number, number)
+    def of(cls, *numbers: int) -> Range:
+        return cls(min(numbers), max(numbers))
 
     @classmethod
     def across(cls, ranges: Sequence[Range]) -> Range:

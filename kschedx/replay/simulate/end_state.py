@@ -12,8 +12,9 @@ not terminating already), the keys of all pods that could have been chosen ("equ
 """
 
 from collections import Counter
-from collections.abc import Container, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Container, Iterable, Iterator, Sequence
 from functools import cached_property
+from itertools import chain
 
 from kschedx.base.record import Record, replace
 from kschedx.model.api.core import ConfigMap
@@ -31,22 +32,21 @@ from kschedx.replay.engine.causes.simulation import Assumed, Unknown
 from kschedx.replay.simulate.autoscaler import autoscaler_of_node
 from kschedx.replay.simulate.controllers.controller import Controller
 from kschedx.replay.simulate.controllers.kinds import controller_of
-from kschedx.replay.simulate.effect import BARE_POD, Effect, Range, worst_first
+from kschedx.replay.simulate.effect import Effect, Range, worst_first
 from kschedx.replay.simulate.effect_reader import (
     EffectReader,
     active_pods_of,
     ready_counts,
-    workload_display_name,
     workload_of_event,
 )
 from kschedx.replay.simulate.events import Disruption, SimulationEvent
 from kschedx.replay.simulate.initial_state import InitialState
 from kschedx.replay.simulate.live_pod import LivePod
-from kschedx.replay.simulate.outcome import Evictions, Outcome, PoolGrowth, Stop, StopCode
+from kschedx.replay.simulate.outcome import Outcome, PoolGrowth, Stop, StopCode
 from kschedx.replay.simulate.scheduling import why_pending
 from kschedx.replay.simulate.store import ObjectStore
-from kschedx.replay.simulate.victim import Aftermath, PreemptedPod
-from kschedx.replay.simulate.victim_reader import read_victims
+from kschedx.replay.simulate.victim import Aftermath, PreemptedPod, count_left_pending
+from kschedx.replay.simulate.victim_reader import victims_by_owner, with_aftermaths
 from kschedx.replay.simulate.world import World
 
 
@@ -85,7 +85,6 @@ class EndState(Record, dict=True):
         still_waiting = max(0, needed - sum(bool(live.node) for live in self._final_pods))
         # A pod that a lower number of replicas removes gets no node, and lacks none.
         waiting -= min(waiting, max(0, self._wanted_before - self._wanted))
-        evictions = dict(self._evictions())
         return Outcome(
             ObjectName(*self.owner),
             self._wanted,
@@ -98,7 +97,6 @@ class EndState(Record, dict=True):
             replaces_pods=len(self._only_updated(had_node)) < len(had_node) or self._restarts_pods,
             stop=self._find_stop(),
             added_nodes=tuple(self._added_nodes()),
-            evictions=tuple(evictions.values()),
             evicted_instead=self._alternative_victims(),
             cascades=self._cascades,
             broken_budgets=self._broken_budgets(),
@@ -114,7 +112,7 @@ class EndState(Record, dict=True):
             ),
             only_swaps_pods=self._only_swaps_pods(pods_before),
             effects=self._effects(),
-            preempted_pods=tuple(self._preempted_pods(evictions)),
+            preempted_pods=tuple(self._preempted_pods()),
             possible_victims=frozenset(
                 live.key for live in (*self._victims, *self._equal_pods) if live.active
             ),
@@ -138,7 +136,7 @@ class EndState(Record, dict=True):
         if self.whole_change is not None:
             # An outcome that reads only its own events, as in a drain, does not repeat all effects.
             return self.whole_change.effects if self.events is None else ()
-        owners = {self.owner, *evictions_by_workload(self._victims, self.before)}
+        owners = {self.owner, *self._victims_by_owner}
         return worst_first(map(self._reader.effect_on, sorted(owners)))
 
     # The workload
@@ -331,32 +329,15 @@ class EndState(Record, dict=True):
         may_run = self.whole_change is not None
         return [live for live in pods if live.active and (live.node or may_run or not live.owner)]
 
-    def _evictions(self) -> Iterator[tuple[Owner, Evictions]]:
-        """Yield each workload and its preempted pods, with the number that get a node again."""
-        for owner, lost in evictions_by_workload(self._victims, self.before).items():
+    @cached_property
+    def _victims_by_owner(self) -> dict[Owner, list[PreemptedPod]]:
+        return victims_by_owner(self._victims, self.before)
+
+    def _preempted_pods(self) -> Iterator[PreemptedPod]:
+        for owner, victims in self._victims_by_owner.items():
             effect = self._reader.effect_on(owner)
-            not_returning = len(lost.pods) if owner.kind == BARE_POD else effect.unplaced_count
-            if not lost.nodes:  # they were Pending before, so the effect counts no loss
-                not_returning = max(0, lost.of - _count_with_node(owner, self.world.store))
-            returning = None if effect.not_checked else max(0, len(lost.pods) - not_returning)
-            autoscaler = self._awaited_autoscaler(owner)
-            yield owner, replace(lost, returning=returning, awaited_autoscaler=autoscaler)
-
-    def _preempted_pods(self, evictions: Mapping[Owner, Evictions]) -> Iterator[PreemptedPod]:
-        for owner, lost in evictions.items():
-            fixed = None
-            if self._reader.effect_on(owner).failure_reason:
-                fixed = Aftermath.FAILS_JOB
-            elif owner == self.owner:
-                fixed = Aftermath.REPLACED
-            yield from read_victims(owner, lost, self.world, self.before, fixed)
-
-    def _awaited_autoscaler(self, owner: Owner) -> str:
-        """Return the autoscaler that has added the node of a new pod of `owner`; "" if none."""
-        for live in active_pods_of(owner, self.world.store):
-            if not self.before.has_pod(live) and (node := self.world.scaled_up.get(live.node)):
-                return autoscaler_of_node(node)
-        return ""
+            is_own = owner == self.owner
+            yield from with_aftermaths(victims, effect, self.world, self.before, is_own=is_own)
 
     @cached_property
     def _equal_pods(self) -> list[LivePod]:
@@ -366,9 +347,9 @@ class EndState(Record, dict=True):
 
     def _alternative_victims(self) -> tuple[ObjectName, ...]:
         """Return the spared workloads whose pods the scheduler could just as well have chosen."""
-        possible = evictions_by_workload(self._equal_pods, self.before)
-        chosen = evictions_by_workload(self._victims, self.before)
-        return tuple(sorted(possible[owner].workload for owner in possible.keys() - chosen.keys()))
+        possible = victims_by_owner(self._equal_pods, self.before)
+        spared = possible.keys() - self._victims_by_owner.keys()
+        return tuple(sorted(possible[owner][0].workload for owner in spared))
 
     def _broken_budgets(self) -> tuple[str, ...]:
         broken = {key for event in self._preemptions for key in event.facts["budgets"]}
@@ -477,30 +458,6 @@ def _nodes_differ(old: NodeView, new: NodeView) -> bool:
     return old.node != new.node or len(old.pods) != len(new.pods)
 
 
-def _count_with_node(owner: Owner, store: ObjectStore) -> int:
-    return sum(bool(live.node) for live in active_pods_of(owner, store))
-
-
-def evictions_by_workload(pods: Iterable[LivePod], before: InitialState) -> dict[Owner, Evictions]:
-    """Group evicted pods by workload. The results assume that every replacement gets a node."""
-    groups: dict[Owner, list[LivePod]] = {}
-    for live in pods:
-        owner = before.store.workload_of(live) or Owner(BARE_POD, *live.key.split("/", 1))
-        groups.setdefault(owner, []).append(live)
-    evictions = {}
-    for owner, lost in groups.items():
-        evictions[owner] = Evictions(
-            workload=workload_display_name(owner, lost, before),
-            pods=tuple(live.key for live in lost),
-            # A victim that was Pending before has got a node meanwhile.
-            of=_count_with_node(owner, before.store) + sum(not live.node for live in lost),
-            returning=len(lost),
-            priority=max(live.view.priority for live in lost),
-            nodes=tuple(dict.fromkeys(live.node for live in lost if live.node)),
-        )
-    return evictions
-
-
 def add_moved_pods(
     outcome: Outcome, keys: Sequence[str], before: InitialState, not_replaced: Container[str] = ()
 ) -> Outcome:
@@ -511,16 +468,16 @@ def add_moved_pods(
     """
     moves = _moves(keys, before, not_replaced)
     lowest = outcome.lowest_ready
-    if any(move.workload == outcome.workload for move in moves.values()):
+    if any(pods[0].workload == outcome.workload for pods in moves.values()):
         lowest = max(0, min(lowest, outcome.ready_before - 1))
     effects = {effect.owner: effect for effect in outcome.effects}
-    for owner, move in moves.items():
-        effects[owner] = _effect_with_move(effects.get(owner), owner, move, before)
+    for owner, pods in moves.items():
+        effects[owner] = _effect_with_move(effects.get(owner), owner, pods, before)
     return replace(
         outcome,
         effects=worst_first(effects.values()),
         lowest_ready=lowest,
-        evictions=(*moves.values(), *outcome.evictions),
+        moved_pods=tuple(chain.from_iterable(moves.values())),
         otherwise=outcome.otherwise
         and add_moved_pods(outcome.otherwise, keys, before, not_replaced),
     )
@@ -538,40 +495,41 @@ def with_moves(
         replace(
             effect,
             wanted=max(effect.wanted, effect.before),
-            evicted=Range.of(len(moves[effect.owner].pods)),
+            evicted=Range.of(len(moves[effect.owner])),
             disruptions=(Disruption.EVICTED,),
         )
         if effect.owner in moves and not effect.disruptions
         else effect
         for effect in outcome.effects
     )
-    evictions = *moves.values(), *outcome.evictions
-    return replace(outcome, effects=worst_first(effects), evictions=evictions)
+    moved_pods = tuple(chain.from_iterable(moves.values()))
+    return replace(outcome, effects=worst_first(effects), moved_pods=moved_pods)
 
 
 def _moves(
     keys: Sequence[str], before: InitialState, not_replaced: Container[str]
-) -> dict[Owner, Evictions]:
+) -> dict[Owner, list[PreemptedPod]]:
     """Group the pods that a fix itself evicts by their workloads."""
-    pods = map(before.store.pods.__getitem__, keys)
-    return {
-        owner: replace(
-            move, returning=sum(key not in not_replaced for key in move.pods), is_move=True
-        )
-        for owner, move in evictions_by_workload(pods, before).items()
-    }
+
+    def moved(pod: PreemptedPod) -> PreemptedPod:
+        returns = pod.key not in not_replaced
+        aftermath = Aftermath.MOVES if returns else Aftermath.STAYS_PENDING
+        return replace(pod, aftermath=aftermath, returns=returns)
+
+    by_owner = victims_by_owner(map(before.store.pods.__getitem__, keys), before)
+    return {owner: list(map(moved, pods)) for owner, pods in by_owner.items()}
 
 
 def _effect_with_move(
-    effect: Effect | None, owner: Owner, move: Evictions, before: InitialState
+    effect: Effect | None, owner: Owner, moved: Sequence[PreemptedPod], before: InitialState
 ) -> Effect:
     """Add moved pods to the simulation's `effect` on their workload, which is None if untouched."""
     pods = active_pods_of(owner, before.store)
-    count = len(move.pods)
+    count = len(moved)
     ready = sum(live.ready for live in pods)
     if effect is None:
-        after = Range.of(max(0, ready - move.left_pending))
-        effect = Effect(move.workload, owner, len(pods), ready, after, after, Range.of(0))
+        after = Range.of(max(0, ready - count_left_pending(moved)))
+        effect = Effect(moved[0].workload, owner, len(pods), ready, after, after, Range.of(0))
     lowest = max(0, ready - 1)  # the pods are moved one at a time
     return replace(
         effect,

@@ -14,8 +14,13 @@ from typing import Final
 from kschedx.base.record import Record, replace
 from kschedx.model.cluster.clock import Seconds
 from kschedx.model.cluster.wording.references import ObjectName
-from kschedx.replay.simulate.effect import BARE_POD, Effect, combine_across_orders
-from kschedx.replay.simulate.victim import PreemptedPod, victims_across
+from kschedx.replay.simulate.effect import Effect, Range, combine_across_orders
+from kschedx.replay.simulate.victim import (
+    PreemptedPod,
+    VictimsByOrder,
+    count_left_pending,
+    victims_across,
+)
 
 
 class StopCode(enum.StrEnum):
@@ -85,147 +90,6 @@ class PoolGrowth(Record):
     pool: str
     count: int
     autoscaler: str
-
-
-class Evictions(Record):
-    """The running pods that one workload loses."""
-
-    workload: ObjectName
-    pods: tuple[str, ...]
-    """The pods, as "namespace/name"."""
-    of: int
-    """The number of the workload's pods that had a node before."""
-    returning: int | None
-    """The number of their replacements that get a node; None if that is not known."""
-    priority: int = 0
-    """The highest priority among the pods."""
-    is_move: bool = False
-    """Whether the fix itself evicts them. Otherwise, the scheduler preempts them."""
-    nodes: tuple[str, ...] = ()
-    """The nodes of the pods; empty if they were all Pending before."""
-    awaited_autoscaler: str = ""
-    """The autoscaler that adds a node for a replacement; empty if none needs a new node."""
-
-    @property
-    def left_pending(self) -> int:
-        """The number of the pods whose replacements are known to get no node."""
-        return 0 if self.returning is None else len(self.pods) - self.returning
-
-
-class Loss(Record):
-    """The fewest and the most running pods that preemption takes from one workload."""
-
-    workload: ObjectName
-    fewest: int
-    most: int
-    of: int
-    """The number of the workload's pods that had a node before."""
-    fewest_pending: int
-    most_pending: int
-    """The number of evicted pods that are known not to get a node again, at most."""
-    is_known: bool
-    """Whether it is known what becomes of the evicted pods."""
-    priority: int
-    pods: tuple[str, ...]
-    """The pods that are evicted in any order of events."""
-    were_pending: bool = False
-    """Whether all evicted pods are Pending now, and get a node only during the change."""
-
-    @classmethod
-    def across(cls, evictions: Sequence[Evictions], runs: int) -> Loss:
-        """Combine one workload's evictions from several orders of events.
-
-        `runs` is the number of all orders. In those without an item in `evictions`, it lost no pod.
-        """
-        zeros_if_spared = [0] * (runs - len(evictions))
-        counts = [len(lost.pods) for lost in evictions] + zeros_if_spared
-        pending = [lost.left_pending for lost in evictions] + zeros_if_spared
-        return cls(
-            workload=evictions[0].workload,
-            fewest=min(counts),
-            most=max(counts),
-            of=max(lost.of for lost in evictions),
-            fewest_pending=min(pending),
-            most_pending=max(pending),
-            is_known=all(lost.returning is not None for lost in evictions),
-            priority=max(lost.priority for lost in evictions),
-            pods=tuple(dict.fromkeys(key for lost in evictions for key in lost.pods)),
-            were_pending=not any(lost.nodes for lost in evictions),
-        )
-
-
-class Harm(Record):
-    """What preemption costs, over all simulated orders of events."""
-
-    losses: tuple[Loss, ...]
-    fewest: int
-    most: int
-    """The number of evicted pods of all workloads together, at most."""
-    fewest_pending: int
-    most_pending: int
-    """The number of evicted pods of all workloads that get no node again, at most."""
-    broken_budgets: tuple[str, ...]
-    """The PodDisruptionBudgets that break in every order of events, as "namespace/name"."""
-    budgets_at_risk: tuple[str, ...]
-    """The PodDisruptionBudgets that may break, depending on the order of events."""
-    may_hit_any: bool = False
-    """Whether more workloads of lower priority may lose pods than `evictedInstead` can name."""
-
-    @classmethod
-    def across(cls, runs: Sequence[Outcome]) -> Harm:
-        """Combine the preemptions in the outcomes of several orders of events."""
-        by_workload: dict[ObjectName, list[Evictions]] = {}
-        for run in runs:
-            for lost in run.preempted:
-                by_workload.setdefault(lost.workload, []).append(lost)
-        counts = [len(run.victims) for run in runs]
-        pending = [run.left_pending for run in runs]
-        budgets = [set(run.broken_budgets) for run in runs]
-        always_broken = set.intersection(*budgets)
-        return cls(
-            losses=tuple(Loss.across(evictions, len(runs)) for evictions in by_workload.values()),
-            fewest=min(counts),
-            most=max(counts),
-            fewest_pending=min(pending),
-            most_pending=max(pending),
-            broken_budgets=tuple(sorted(always_broken)),
-            budgets_at_risk=tuple(sorted(set.union(*budgets) - always_broken)),
-        )
-
-    @property
-    def summary_key(self) -> frozenset[object]:
-        """A key that is equal for harms that differ only in which of a workload's pods are hit."""
-        losses = (replace(loss, pods=()) for loss in self.losses)
-        return frozenset((*losses, replace(self, losses=())))
-
-    @property
-    def most_evicted_with_controller(self) -> tuple[int, int]:
-        """The most evicted pods that have a controller, and the most of those that get no node."""
-        owned = [loss for loss in self.losses if loss.workload.kind != BARE_POD]
-        bare_count = sum(loss.fewest for loss in self.losses if loss.workload.kind == BARE_POD)
-        # The workloads may reach their maxima in different orders, so the totals limit the sums.
-        return (
-            min(self.most - bare_count, sum(loss.most for loss in owned)),
-            min(self.most_pending - bare_count, sum(loss.most_pending for loss in owned)),
-        )
-
-    @property
-    def priorities(self) -> list[int]:
-        return sorted({loss.priority for loss in self.losses})
-
-    @property
-    def bare_pods(self) -> list[str]:
-        """The evicted pods that have no controller."""
-        return [key for loss in self.losses if loss.workload.kind == BARE_POD for key in loss.pods]
-
-    @property
-    def may_break_budget(self) -> bool:
-        return bool(self.broken_budgets or self.budgets_at_risk)
-
-    @property
-    def is_one_pod(self) -> bool:
-        """Whether one pod is evicted in every order of events."""
-        return self.fewest == self.most == 1
 
 
 class AdmissionStage(enum.StrEnum):
@@ -298,15 +162,14 @@ class Outcome(Record):
     """What stops the remaining pods; None if all pods are Ready at the wanted revision."""
     added_nodes: tuple[PoolGrowth, ...] = ()
     """The nodes that autoscalers add, and that the workload's or the evicted pods get."""
-    evictions: tuple[Evictions, ...] = ()
     evicted_instead: tuple[ObjectName, ...] = ()
     """Further workloads whose pods the scheduler may choose as victims instead."""
     cascades: bool = False
     """Whether evicted pods preempt in turn."""
     broken_budgets: tuple[str, ...] = ()
     """The PodDisruptionBudgets that the evictions violate, as "namespace/name"."""
-    harm_range: Harm | None = None
-    """The least and the most that preemption costs; None if the order of events does not matter."""
+    budgets_at_risk: tuple[str, ...] = ()
+    """The PodDisruptionBudgets that may break or not, depending on the order of events."""
     others_placed: tuple[str, ...] = ()
     """The waiting pods of other workloads that get a new or changed node."""
     assumptions: tuple[str, ...] = ()
@@ -334,6 +197,12 @@ class Outcome(Record):
     """The rollouts of other workloads that the fix starts, and that get stuck."""
     preempted_pods: tuple[PreemptedPod, ...] = ()
     """Each victim of preemption in this order of events."""
+    preempted_by_order: tuple[tuple[PreemptedPod, ...], ...] = ()
+    """The victims in each order of events; empty if the order does not change the harm."""
+    moved_pods: tuple[PreemptedPod, ...] = ()
+    """The pods that a fix itself evicts."""
+    may_hit_any: bool = False
+    """Whether more workloads of lower priority may lose pods than `evicted_instead` can name."""
     possible_victims: frozenset[str] = frozenset()
     """The pods that are preempted in any order of events, or are as good a choice as those."""
 
@@ -357,7 +226,7 @@ class Outcome(Record):
     @property
     def needs_no_help(self) -> bool:
         """Whether the goal is reached, and no pod is preempted in any order of events."""
-        return self.reaches_goal and not self.harm.most
+        return self.reaches_goal and not self.may_preempt
 
     @property
     def has_only_start_left(self) -> bool:
@@ -371,56 +240,48 @@ class Outcome(Record):
         return self.best_case.reaches_goal and not self.reaches_goal
 
     @property
-    def preempted(self) -> tuple[Evictions, ...]:
-        """The evictions by the scheduler, without the pods that a fix itself evicts."""
-        return tuple(lost for lost in self.evictions if not lost.is_move)
-
-    @property
-    def awaited_autoscalers(self) -> list[str]:
-        """The autoscalers for whose new nodes the replacements of preempted pods wait."""
-        return sorted({lost.awaited_autoscaler for lost in self.preempted} - {""})
-
-    @property
     def victims(self) -> tuple[str, ...]:
         """The preempted pods, as "namespace/name"."""
-        return tuple(key for lost in self.preempted for key in lost.pods)
+        return tuple(pod.key for pod in self.preempted_pods)
 
     @property
     def left_pending(self) -> int:
         """The number of preempted pods whose replacements are known to get no node."""
-        return sum(lost.left_pending for lost in self.preempted)
+        return count_left_pending(self.preempted_pods)
 
     @property
-    def harm(self) -> Harm:
-        """What preemption costs, over all simulated orders of events."""
-        return self.harm_range or Harm.across([self])
+    def victims_by_order(self) -> VictimsByOrder:
+        return VictimsByOrder(self.preempted_by_order or (self.preempted_pods,))
+
+    @property
+    def may_preempt(self) -> bool:
+        """Whether a pod is preempted in some order of events."""
+        return any(self.preempted_by_order or self.preempted_pods)
 
     @property
     def has_varying_victims(self) -> bool:
         """Whether the victims depend on the order of events, and are not always a single pod."""
-        return self.harm_range is not None and not self.harm_range.is_one_pod
+        return bool(self.preempted_by_order) and self.victims_by_order.count != Range.of(1)
 
     @property
-    def harm_to_name(self) -> Harm:
-        """The harm whose victims an answer names.
-
-        If there is always a single victim, it is that of this outcome, and `evicted_instead` has
-        the alternatives.
-        """
-        return self.harm if self.has_varying_victims else Harm.across([self])
+    def always_broken_budgets(self) -> tuple[str, ...]:
+        """The PodDisruptionBudgets that break in every order of events."""
+        return tuple(sorted(set(self.broken_budgets).difference(self.budgets_at_risk)))
 
     @property
-    def harm_for_returning_pods(self) -> Harm:
-        """The harm from which an answer says how many victims get a node again.
+    def harm_key(self) -> object:
+        """A key that is equal for outcomes whose preemptions cost the same."""
+        budgets = self.always_broken_budgets, self.budgets_at_risk
+        return self.victims_by_order.summary_key, budgets, self.may_hit_any
 
-        It is `harm_to_name`, unless that number depends on the order of events. It then has the
-        whole range, even for a single victim.
-        """
-        return self.harm if self.harm.fewest_pending < self.harm.most_pending else self.harm_to_name
-
-    @property
-    def victim_nodes(self) -> list[str]:
-        return sorted({node for lost in self.preempted for node in lost.nodes})
+    def with_victims_of(self, runs: Sequence[Outcome]) -> Outcome:
+        """Return this outcome with the preemptions of all `runs`, of which it is one."""
+        budgets = [set(run.broken_budgets) for run in runs]
+        return replace(
+            self,
+            preempted_by_order=tuple(run.preempted_pods for run in runs),
+            budgets_at_risk=tuple(sorted(set.union(*budgets) - set.intersection(*budgets))),
+        )
 
     def is_matched_by(self, other: Outcome | None) -> bool:
         """Return whether another outcome reaches the goal, at no higher cost."""
@@ -448,9 +309,9 @@ class Outcome(Record):
         runs = sorted(outcomes, key=_progress_key)
         worst = runs[0]
         best = runs[-1]
-        hit_in_any_run = {lost.workload for run in runs for lost in run.preempted}
+        hit_in_any_run = {pod.workload for run in runs for pod in run.preempted_pods}
         possibly_hit = hit_in_any_run.union(*(run.evicted_instead for run in runs))
-        hit_in_worst_run = {lost.workload for lost in worst.preempted}
+        hit_in_worst_run = {pod.workload for pod in worst.preempted_pods}
         worst = replace(
             worst,
             evicted_instead=tuple(sorted(possibly_hit - hit_in_worst_run)),
@@ -458,15 +319,12 @@ class Outcome(Record):
             effects=combine_across_orders([run.effects for run in runs]),
             preempted_pods=tuple(victims_across([run.preempted_pods for run in runs])),
             possible_victims=frozenset().union(*(run.possible_victims for run in runs)),
-        )
-        harm = Harm.across(runs)
-        harm_varies = harm.summary_key != worst.harm.summary_key
-        worst = replace(
-            worst,
             lowest_ready=min(run.lowest_ready for run in runs),
-            harm_range=harm if harm_varies else None,
             other_stuck_rollouts=tuple(StuckNeighbour.across(runs)),
         )
+        with_all_victims = worst.with_victims_of(runs)
+        if with_all_victims.harm_key != worst.harm_key:
+            worst = with_all_victims
         if len(runs) > 1 and _progress_key(best) != _progress_key(worst):
             return replace(worst, otherwise=best)
         return worst

@@ -1,15 +1,17 @@
 """One preempted pod in a simulation, and what becomes of its replacement.
 
-Chance may decide which pods are preempted, and where their replacements go. So the victims of one
-order of events are compared with those of the others, and keep only what holds in all of them.
+Chance may decide which pods are preempted, and where their replacements go. So `VictimsByOrder`
+keeps the victims of each order of events, and counts them as ranges.
 """
 
 import enum
 from collections import Counter
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 
 from kschedx.base.record import Record, replace
 from kschedx.model.cluster.wording.references import ObjectName
+from kschedx.model.cluster.workloads.ownership import Owner
+from kschedx.replay.simulate.effect import Range
 
 
 class Aftermath(enum.StrEnum):
@@ -34,16 +36,100 @@ class Aftermath(enum.StrEnum):
 
 
 class PreemptedPod(Record):
-    """A pod that the scheduler preempts."""
+    """A pod that has to make room: the scheduler preempts it, or a fix moves it."""
 
     key: str
     """The pod's "namespace/name"."""
     workload: ObjectName
+    owner: Owner
+    """The workload in the simulation. It is a ReplicaSet if the Deployment was not read."""
+    owner_size: int
+    """The number of the owner's pods that had a node before."""
     priority: int
     node: str
-    aftermath: Aftermath
+    """The pod's node; empty if it is Pending now, and gets a node only during the change."""
+    aftermath: Aftermath = Aftermath.NOT_CHECKED
+    returns: bool | None = None
+    """Whether its replacement gets a node in this order of events; None if that is not known."""
     new_node: str = ""
     """The node of its replacement; empty if it gets none, or if chance decides which."""
+    awaited_autoscaler: str = ""
+    """The autoscaler that adds a node for a replacement of the owner's pods; empty if none does."""
+
+
+class VictimsByOrder(Record):
+    """The pods that are preempted in each simulated order of events."""
+
+    orders: tuple[tuple[PreemptedPod, ...], ...]
+
+    def only(self, is_kept: Callable[[PreemptedPod], bool]) -> VictimsByOrder:
+        return VictimsByOrder(tuple(tuple(filter(is_kept, order)) for order in self.orders))
+
+    def by_workload(self) -> dict[ObjectName, VictimsByOrder]:
+        """Return the victims of each workload. It has none in an order of events that spares it."""
+        orders: dict[ObjectName, list[list[PreemptedPod]]] = {}
+        for position, order in enumerate(self.orders):
+            for pod in order:
+                if pod.workload not in orders:
+                    orders[pod.workload] = [[] for _ in self.orders]
+                orders[pod.workload][position].append(pod)
+        return {name: VictimsByOrder(tuple(map(tuple, pods))) for name, pods in orders.items()}
+
+    @property
+    def pods(self) -> list[PreemptedPod]:
+        """The victims of all orders. A pod occurs once for each order that preempts it."""
+        return [pod for order in self.orders for pod in order]
+
+    @property
+    def count(self) -> Range:
+        return Range.of(*map(len, self.orders))
+
+    @property
+    def left_pending(self) -> Range:
+        """The number of victims whose replacements are known to get no node."""
+        return Range.of(*map(count_left_pending, self.orders))
+
+    @property
+    def workload_size(self) -> int:
+        """The number of pods that the victims' workloads had on nodes before."""
+        sizes = ({pod.owner: pod.owner_size for pod in order} for order in self.orders)
+        return max(sum(size_by_owner.values()) for size_by_owner in sizes)
+
+    @property
+    def highest_priority(self) -> int:
+        return max(pod.priority for pod in self.pods)
+
+    @property
+    def are_returns_known(self) -> bool:
+        """Whether it is known of each victim whether its replacement gets a node."""
+        return all(pod.returns is not None for pod in self.pods)
+
+    @property
+    def were_pending(self) -> bool:
+        """Whether all victims are Pending now, and get a node only during the change."""
+        return not any(pod.node for pod in self.pods)
+
+    @property
+    def summary_key(self) -> object:
+        """A key that is equal for victims that differ only in which pods of a workload they are."""
+        of_workloads = frozenset(
+            (
+                name,
+                lost.count,
+                lost.left_pending,
+                lost.workload_size,
+                lost.highest_priority,
+                lost.are_returns_known,
+                lost.were_pending,
+            )
+            for name, lost in self.by_workload().items()
+        )
+        return of_workloads, self.count, self.left_pending
+
+
+def count_left_pending(pods: Sequence[PreemptedPod]) -> int:
+    """Count the pods whose replacements are known to get no node."""
+    return [pod.returns for pod in pods].count(False)
 
 
 def victims_across(runs: Sequence[Sequence[PreemptedPod]]) -> Iterator[PreemptedPod]:

@@ -134,7 +134,7 @@ def _headline(subject: str, outcome: Outcome, effects: Sequence[Effect], naming:
     if not outcome.victims:  # only another order of events has victims
         possible_victims = [str(effect.workload) for effect in effects if effect.is_bystander]
         return f"{subject} may evict pods of {join_few_names(possible_victims)}"
-    return f"{subject} would evict {describe_victims(outcome.harm, naming)}"
+    return f"{subject} would evict {describe_victims(outcome.victims_by_order, naming)}"
 
 
 def _victim_row(victim: str) -> Row:

@@ -35,7 +35,6 @@ from kschedx.model.cluster.clock import Seconds, Timing
 from kschedx.model.cluster.nodes.new_nodes import clone_node, per_node_labels, with_network_fault
 from kschedx.model.cluster.scheduling.placement import ZONE
 from kschedx.model.cluster.status.missing_facts import describe_unseen_pods
-from kschedx.model.cluster.status.readiness import WorkloadReadiness
 from kschedx.model.cluster.workloads.budgets import never_allows_eviction
 from kschedx.model.cluster.workloads.ownership import Owner
 from kschedx.replay.simulate import nodes
@@ -55,6 +54,7 @@ from kschedx.replay.simulate.other_pods import (
     mark_unknown_if_undecided_matter,
     set_aside_undecided,
 )
+from kschedx.replay.simulate.outcome import Outcome
 from kschedx.replay.simulate.run import Result, run
 from kschedx.replay.simulate.scenario import Scenario
 from kschedx.replay.simulate.simulation import Simulation
@@ -314,14 +314,14 @@ class SimulatedMaintenance(Record, dict=True):
         )
         return set(map(self.world.store.top_owner, owners)) & self.world.watched
 
-    def workloads_needing_recovery(self, losing: Iterable[WorkloadReadiness]) -> list[str]:
+    def workloads_needing_recovery(self, losing: Iterable[Outcome]) -> list[str]:
         """Return the names of those in `losing` whose new pods are only assumed to stay not Ready.
 
         That leaves out the `broken_workloads`, whose present pods show that new ones will fail.
         """
         not_ready = {event.workload for event in self.world.events if event.code == "not-ready"}
         names = set(map(str, not_ready - self.broken_workloads))
-        return sorted(readiness.workload for readiness in losing if readiness.workload in names)
+        return sorted(str(outcome.workload) for outcome in losing if str(outcome.workload) in names)
 
     @property
     def stuck_node_name(self) -> str:

@@ -11,7 +11,6 @@ from kschedx.base.record import Record
 from kschedx.base.words import inflect, join_names
 from kschedx.changes.scenarios.summary import Summary
 from kschedx.model.cluster.clock import Seconds
-from kschedx.model.cluster.status.readiness import WorkloadReadiness
 from kschedx.replay.simulate.effect import BARE_POD
 from kschedx.replay.simulate.live_pod import LivePod
 from kschedx.replay.simulate.outcome import DrainEndState, Outcome, StopCode
@@ -155,17 +154,12 @@ class DrainRun(Record):
         return self.end_state.seconds or 0
 
     @property
-    def workloads(self) -> tuple[WorkloadReadiness, ...]:
+    def workloads(self) -> tuple[Outcome, ...]:
         """The workloads that the drain affects.
 
         A workload is affected if one of its pods left a drained node, could not leave it, or was
         preempted.
         """
-        return tuple(map(_readiness_from_outcome, self.end_state.workloads))
-
-    @property
-    def workload_outcomes(self) -> tuple[Outcome, ...]:
-        """The outcome of each of the `workloads`, in the same order."""
         return self.end_state.workloads
 
     @property
@@ -174,14 +168,14 @@ class DrainRun(Record):
         return self.end_state.lost_claims
 
     @property
-    def workloads_losing_pods(self) -> tuple[WorkloadReadiness, ...]:
-        """The workloads that end with fewer Ready pods, although their controller is simulated."""
-        return tuple(w for w in self.workloads if w.after < w.before and w.recreated)
+    def short_workloads(self) -> list[Outcome]:
+        """The workloads that end with fewer Ready pods."""
+        return [outcome for outcome in self.workloads if outcome.ready_after < outcome.ready_before]
 
     @property
-    def workloads_not_recreated(self) -> tuple[WorkloadReadiness, ...]:
-        """The workloads that lose Ready pods, and for which replacements are not simulated."""
-        return tuple(w for w in self.workloads if w.after < w.before and not w.recreated)
+    def workloads_losing_pods(self) -> list[Outcome]:
+        """The `short_workloads` whose controller is simulated."""
+        return [outcome for outcome in self.short_workloads if not outcome.not_checked]
 
     @property
     def reason(self) -> str:
@@ -199,30 +193,18 @@ class DrainRun(Record):
         return f"{join_names(pods_with_same_reason)} {verb}: {first.message}"
 
 
-def _readiness_from_outcome(outcome: Outcome) -> WorkloadReadiness:
-    """Convert the simulator's outcome for one workload into the form that the report shows."""
-    workload = outcome.workload
+def why_short(outcome: Outcome) -> str:
+    """Return why a drained workload has Pending pods or fewer Ready ones; empty if it has not."""
     stop = outcome.stop  # what keeps the workload from getting all its pods, if anything does
-    reason = ""
-    is_refused = stop is not None and stop.code is StopCode.REFUSED
+    if outcome.not_checked:
+        return outcome.not_checked
     if stop is not None and outcome.pending_replacements:
-        reason = stop.reason
-    elif stop is not None and is_refused:
-        reason = f"its new pods are refused: {stop.reason}"
-    elif outcome.ready_after < outcome.ready_before:
-        reason = "nothing recreates it" if workload.kind == BARE_POD else "its pods are not Ready"
-    return WorkloadReadiness(
-        str(workload),
-        outcome.ready_before,
-        outcome.lowest_ready,
-        outcome.ready_after,
-        outcome.pending_replacements,
-        outcome.not_checked or reason,
-        not outcome.not_checked,
-        is_refused,
-        workload.kind,
-        f"{workload.namespace}/{workload.name}",
-    )
+        return stop.reason
+    if stop is not None and stop.code is StopCode.REFUSED:
+        return f"its new pods are refused: {stop.reason}"
+    if outcome.ready_after >= outcome.ready_before:
+        return ""
+    return "nothing recreates it" if outcome.workload.kind == BARE_POD else "its pods are not Ready"
 
 
 class DrainSummary(Summary):

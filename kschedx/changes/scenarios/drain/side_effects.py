@@ -145,7 +145,8 @@ def doubts_of_any_drain(simulated: SimulatedMaintenance, run: DrainRun) -> Itera
     world = simulated.world
     plan = simulated.maintenance
     if world.server.minor < 34 and any(
-        w.kind == KRUISE_DAEMON_SET for w in run.workloads_not_recreated
+        outcome.workload.kind == KRUISE_DAEMON_SET and outcome.not_checked
+        for outcome in run.short_workloads
     ):
         yield Row(
             Label.UNSURE,
@@ -185,7 +186,7 @@ def doubts_of_complete_drain(simulated: SimulatedMaintenance, run: DrainRun) -> 
     # An "ailing" workload has failing pods before the drain, yet its new pods become Ready in the
     # simulation.
     ailing = set(map(str, already_failing_workloads(simulated.world)))
-    losing_pods = {readiness.workload for readiness in run.workloads_losing_pods}
+    losing_pods = {str(outcome.workload) for outcome in run.workloads_losing_pods}
     yield from already_failing_rows(ailing - losing_pods)
     if budget := next(_bypassed_budgets(simulated), ""):
         yield Row(

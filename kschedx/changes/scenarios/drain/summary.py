@@ -298,7 +298,9 @@ class DrainSummarizer(Record, dict=True):
             if effect.ends_with_fewer_pods
             or (effect.owner in unplaced and not effect.unplaced_count)
         }
-        with_pending_pods = (w.workload for w in self.run.workloads if w.pending)
+        with_pending_pods = (
+            str(outcome.workload) for outcome in self.run.workloads if outcome.pending_replacements
+        )
         unreported = [name for name in with_pending_pods if name not in reported_or_placed]
         if names := join_few_names(unreported):
             subject = RiskSubject.of(Aspect.PENDING_PODS, *unreported)

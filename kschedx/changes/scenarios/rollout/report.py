@@ -11,7 +11,6 @@ from kschedx.base.record import Record, field
 from kschedx.base.words import format_count, inflect, join_names
 from kschedx.model.cluster.admission.pod_creation import CreationRefusal
 from kschedx.model.cluster.clock import Seconds
-from kschedx.model.cluster.status.readiness import WorkloadReadiness
 from kschedx.model.cluster.wording.names import name_owner, relative_name
 from kschedx.model.cluster.workloads.ownership import Owner
 from kschedx.replay.simulate.controllers.facts import StrategyStep
@@ -203,13 +202,6 @@ class RolloutRun(Record):
     def displaced(self) -> tuple[str, ...]:
         """Pods of other workloads that ran before and are Pending at the end."""
         return self.end_state.displaced
-
-    @property
-    def ready(self) -> WorkloadReadiness | None:
-        """The number of the workload's Ready pods before the rollout, at its lowest and after."""
-        end_state = self.end_state
-        counts = end_state.ready_before, end_state.lowest_ready, end_state.ready_after
-        return None if self.is_refused else WorkloadReadiness(str(end_state.workload), *counts)
 
     @property
     def steps(self) -> int:

@@ -128,8 +128,11 @@ def rows_on_later_trouble(evidence: Evidence) -> Iterator[Row]:
         return
     outcome = forecast.outcome
     naming = Naming(evidence.cluster, evidence.pod.namespace)
-    if outcome.harm.most:
-        victims = naming.describe_pods([key for loss in outcome.harm.losses for key in loss.pods])
+    if outcome.may_preempt:
+        losses = outcome.victims_by_order.by_workload().values()
+        victims = naming.describe_pods(
+            dict.fromkeys(pod.key for lost in losses for pod in lost.pods)
+        )
         yield Row(Label.THEN, f"its new pods may preempt {victims}", is_from_simulation=True)
     stop = outcome.stop
     if stop is None or stop.code not in LACKING_STOP_CODES:

@@ -1,46 +1,7 @@
-"""Reads whether nodes and pods are Ready, and records the Ready pods of a disrupted workload.
+"""Reads whether nodes and pods are Ready, from the Ready conditions of the real cluster."""
 
-The functions interpret the Ready conditions of the real cluster. `WorkloadReadiness` is the part of
-a report that says how a simulated disruption, such as a drain, affects one workload: for example, 3
-Ready pods before, 2 at the lowest point, and 3 after.
-"""
-
-from kschedx.base.record import Record
 from kschedx.model.api.node import NO_NETWORK_PLUGIN, Node
 from kschedx.model.api.pod import Pod
-
-
-class WorkloadReadiness(Record):
-    """The number of a workload's Ready pods over time. Terminating pods do not count."""
-
-    workload: str
-    """The workload's kind and name, such as "Deployment prod/web".
-
-    A pod without a controller is its own workload, such as "Pod prod/report".
-    """
-    before: int
-    lowest: int
-    """The lowest number of Ready pods at any time."""
-    after: int
-    pending: tuple[str, ...] = ()
-    """The workload's pods that have no node when the simulation ends.
-
-    Pods that were already pending at the start are left out.
-    """
-    reason: str = ""
-    """The reason why pods are pending, or why the workload has fewer Ready pods."""
-    recreated: bool = True
-    """Whether the simulation replaces this workload's lost pods.
-
-    It does so only if kschedx models the workload's controller. If false, `after` counts only the
-    pods that existed at the start.
-    """
-    is_refused: bool = False
-    """Whether the API server refuses its new pods."""
-    kind: str = ""
-    """The workload's kind; "Pod" for a pod without a controller."""
-    key: str = ""
-    """The workload's namespace and name, such as "prod/web"."""
 
 
 def why_not_ready(node: Node) -> str | None:

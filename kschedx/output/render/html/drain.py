@@ -6,7 +6,7 @@ timeline shows the pods of each node over time, for the least favourable order o
 
 from typing import Final
 
-from kschedx.changes.scenarios.drain.report import DrainRun
+from kschedx.changes.scenarios.drain.report import DrainRun, why_short
 from kschedx.model.cluster.clock import format_duration
 from kschedx.output.render.html.lanes import LanePeriod, PeriodCollector, draw_lanes, event_table
 from kschedx.output.render.html.markup import Markup
@@ -34,7 +34,9 @@ def render_drain(report: DrainReport, source: str) -> str:
     run = report.worst
     assumed = [("Assumed", text) for text in report.assumptions]
     losses = [
-        f"{loss.workload}: {loss.reason}" for loss in run.workloads_losing_pods if loss.reason
+        f"{loss.workload}: {why_short(loss)}"
+        for loss in run.workloads_losing_pods
+        if why_short(loss)
     ]
     lines = filter(
         None, (run.reason, *run.not_checked, *run.held_by[:_MAX_ROWS], *losses[:_MAX_ROWS])

@@ -10,7 +10,7 @@ from typing import Final
 
 from rich.text import Text
 
-from kschedx.changes.scenarios.drain.report import BudgetUse
+from kschedx.changes.scenarios.drain.report import BudgetUse, why_short
 from kschedx.model.cluster.clock import format_duration
 from kschedx.output.render.text.card import render_card
 from kschedx.output.render.text.page import (
@@ -48,9 +48,7 @@ def write_details(page: Page, report: DrainReport) -> None:
     ]
     page.timeline(events, max_events=_MAX_EVENTS)
     losses = [
-        f"{workload.workload}: {workload.reason}"
-        for workload in run.workloads
-        if workload.after < workload.before and workload.reason
+        f"{loss.workload}: {why_short(loss)}" for loss in run.short_workloads if why_short(loss)
     ]
     bullets = [run.reason, *run.not_checked, *run.held_by[:_MAX_ROWS], *losses[:_MAX_ROWS]]
     if len(report.blocking_budgets) > 1:
