@@ -14,7 +14,6 @@ from typing import TYPE_CHECKING, Final
 
 from kschedx.base.record import Record, replace
 from kschedx.base.words import join_few_names
-from kschedx.diagnosis.autoscaling.events import report_with_events
 from kschedx.diagnosis.autoscaling.report import ScaleUpReport
 from kschedx.diagnosis.forecasts.if_pods_leave import (
     NO_WHAT_IF,
@@ -342,6 +341,8 @@ class Evidence(Record, dict=True):
             # The pod lacks more than a node, such as a bound claim. So the autoscaler is worth
             # mentioning only if it would add a node.
             return ScaleUpReport(forecast) if forecast and forecast.expected_node else None
+        from kschedx.diagnosis.autoscaling.events import report_with_events
+
         return report_with_events(forecast, self.target_pools, self.waited_seconds)
 
     @cached_property

@@ -22,7 +22,6 @@ from kschedx.advice.searches.pod import PodSearch
 from kschedx.advice.trials.outcomes import OutcomeSimulator, shared_outcomes
 from kschedx.answers.pending.explaining import describe
 from kschedx.answers.pending.explanation_parts import PodFixes
-from kschedx.answers.pending.unknown_fields import drop_unproven_results
 from kschedx.answers.question.setup import Setup, control_plane
 from kschedx.base.parallel import ParallelMap, split_into_parts
 from kschedx.base.record import replace
@@ -152,8 +151,12 @@ class Replay:
             evidence = replace(evidence, is_explained_in_full=True)
             if evidence.replay_autoscaler:  # The autoscaler is replayed for this pod.
                 evidence = replace(evidence, autoscaler=autoscaler)
+        if not self.snapshot.unknown_fields:
+            return evidence
+        from kschedx.answers.pending.unknown_fields import drop_unproven_results
+
         # With partial input, such as pasted text, keep only what does not rest on unknown fields.
-        return drop_unproven_results(evidence) if self.snapshot.unknown_fields else evidence
+        return drop_unproven_results(evidence)
 
     def replay_pod(self, pod: Pod) -> Evidence:
         """Return the evidence about a related pod, such as an agent that other pods wait for.

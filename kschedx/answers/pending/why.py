@@ -14,13 +14,6 @@ from contextlib import suppress
 from functools import partial
 from typing import TYPE_CHECKING
 
-from kschedx.answers.overview.notes import (
-    crash_rows,
-    crashing_pods,
-    held_node_rows,
-    nodes_held_by,
-    recovery_rows,
-)
 from kschedx.answers.pending.explaining import describe, summarize, verdict_of
 from kschedx.answers.pending.explanation_parts import DescribedPod, PodFixes
 from kschedx.answers.pending.grouping import OutlinedPod, group_by_reasons, group_pods
@@ -429,6 +422,14 @@ def _explain_all_pending(
     question: WhyQuestion, replays: AllReplays, *, is_named_as_target: bool = False
 ) -> WhyParts:
     """Explain all Pending pods that the question's namespace and selector match."""
+    from kschedx.answers.overview.notes import (
+        crash_rows,
+        crashing_pods,
+        held_node_rows,
+        nodes_held_by,
+        recovery_rows,
+    )
+
     snapshot = replays.snapshot
     require_namespace(snapshot, question.namespace)
     namespace, pods = pods_in(snapshot, question.namespace)

@@ -29,7 +29,6 @@ from kschedx.diagnosis.diagnoses.neighbours.scope import (
     topology_noun,
     workload_rows,
 )
-from kschedx.diagnosis.diagnoses.neighbours.spread import empty_tainted_nodes
 from kschedx.diagnosis.evidence import Evidence
 from kschedx.diagnosis.forecasts.outlook import Outlook, simulated_outlook, waiting_outlook
 from kschedx.diagnosis.forecasts.preemption_rows import name_pods
@@ -268,6 +267,8 @@ class RolloutStuck(Diagnosis):
 
 def _spread_clause(cause: neighbours.SkewTooLarge, old_pods: str, evidence: Evidence) -> str:
     """Say that a spread rule counts the `old_pods`, and tainted nodes if they add to the skew."""
+    from kschedx.diagnosis.diagnoses.neighbours.spread import empty_tainted_nodes
+
     tainted = empty_tainted_nodes(cause, evidence)
     if not tainted:
         return f"its spread rule also counts {old_pods}"

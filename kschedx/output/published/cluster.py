@@ -1,4 +1,4 @@
-"""The published form of the names of objects, and of facts about the cluster."""
+"""The published form of the names of objects, and of facts and statements about the cluster."""
 
 from typing import Self
 
@@ -19,6 +19,7 @@ from kschedx.model.snapshot.field_path import ManifestField
 from kschedx.model.snapshot.snapshot import Source
 from kschedx.output.markers import NodeNames
 from kschedx.output.published.forms import published_form_of
+from kschedx.rows.row import Label, Row
 
 
 @published_form_of(NotCreated)
@@ -260,6 +261,33 @@ class StatementJson(Record):
     @classmethod
     def convert(cls, statement: Statement) -> Self:
         return cls(text=statement.text, source=statement.source, kind=statement.kind)
+
+
+@published_form_of(Row)
+class RowJson(Record):
+    """One fact of an answer. It can be read without the rows around it."""
+
+    label: Label
+    text: str
+    lines: tuple[str, ...]
+    """Commands or a diff below the text. They are never wrapped."""
+    source: Origin | None
+    """The object and field from which the cluster's own words are quoted; null for other rows."""
+    is_detail: bool
+    """Whether only --details shows the row."""
+    kind: StatementKind
+    """What the row rests on."""
+
+    @classmethod
+    def convert(cls, row: Row) -> Self:
+        return cls(
+            label=row.label,
+            text=row.text,
+            lines=row.lines,
+            source=row.source,
+            is_detail=row.is_detail,
+            kind=row.kind,
+        )
 
 
 @published_form_of(ManifestField)

@@ -23,17 +23,15 @@ _MODULE_BY_PACKAGE: Final[Mapping[str, str]] = {
     "kschedx.diagnosis.autoscaling": "forecasts",
     "kschedx.diagnosis.forecasts": "forecasts",
     "kschedx.diagnosis.gangs": "gangs",
-    "kschedx.diagnosis.rejections": "rejections",
-    "kschedx.diagnosis.resources": "rejections",
     "kschedx.diagnosis": "diagnoses",
     "kschedx.findings": "findings",
     "kschedx.input": "findings",
     "kschedx.model": "cluster",
     "kschedx.output": "diagnoses",
-    "kschedx.replay.engine": "rejections",
+    "kschedx.replay.engine": "diagnoses",
     "kschedx.replay.simulate.controllers": "rollouts",
     "kschedx.replay.simulate": "outcomes",
-    "kschedx.rows": "rows",
+    "kschedx.rows": "cluster",
 }
 """The module of this folder that has the forms for the types of a package. The first match counts.
 

@@ -14,10 +14,6 @@ from kschedx.advice.edits.edit import Edit, Step
 from kschedx.advice.edits.manual import ManualStep
 from kschedx.advice.edits.workloads import ReduceReplicas
 from kschedx.advice.fix import Fix
-from kschedx.advice.remedies.diagnosis_steps.scheduler.usual_steps import (
-    save_objects_step,
-    usual_steps,
-)
 from kschedx.diagnosis.diagnoses.scheduler.recorded_reasons import needed_resources
 from kschedx.diagnosis.evidence import Evidence
 from kschedx.diagnosis.reported.agreement import gives_same_reasons
@@ -154,6 +150,11 @@ def steps_for_incomplete_input(fixes: Sequence[Fix], evidence: Evidence) -> Iter
     if not all(certainties) or (
         evidence.situation in LACKS_A_NODE and describe_missing_fields(pod, snapshot)
     ):
+        from kschedx.advice.remedies.diagnosis_steps.scheduler.usual_steps import (
+            save_objects_step,
+            usual_steps,
+        )
+
         if not any(certainties):
             yield from usual_steps(evidence)
         yield save_objects_step(snapshot, needed_resources(pod, snapshot))
