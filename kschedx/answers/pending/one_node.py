@@ -6,22 +6,20 @@ that rejects the pod.
 """
 
 from collections.abc import Iterable
+from functools import partial
 from typing import Final
 
-from kschedx.base.record import replace
 from kschedx.diagnosis.forecasts.if_pods_leave import Victim, victims_of
 from kschedx.diagnosis.rejections.blockers import causes_of
 from kschedx.diagnosis.replay import as_new_pod, as_schedulable
 from kschedx.model.api.pod import Pod
 from kschedx.model.cluster.views.cluster_view import ClusterView
 from kschedx.model.cluster.views.node_view import NodeView
-from kschedx.model.cluster.views.pod_view import PodView
 from kschedx.output.reports.also_blocked import describe_as_fixed
 from kschedx.output.reports.node_results import NodeRule, PodOnNode, RuleResult, node_usage
 from kschedx.replay.engine.attempt import Preemption
 from kschedx.replay.engine.causes.cause import Cause, FilterResult
 from kschedx.replay.engine.plugin import CycleError
-from kschedx.replay.engine.rules import HypotheticalRules
 from kschedx.replay.engine.scheduler import Ability, Scheduler
 from kschedx.replay.engine.traces import PluginResult
 
@@ -29,54 +27,39 @@ from kschedx.replay.engine.traces import PluginResult
 def replay_on_node(
     pod: Pod, node: NodeView, cluster: ClusterView, scheduler: Scheduler
 ) -> PodOnNode:
-    """Evaluate each scheduling rule for one pod on one node, as if it were not scheduled yet."""
-    scheduler.require(Ability.FILTER_NODE)
-    view, cluster_without_pod = as_new_pod(as_schedulable(pod, scheduler), cluster)
-    rules = scheduler.hypothetical_rules(view, cluster_without_pod)
-    report = _check_rules(view, cluster_without_pod.nodes[node.name], cluster_without_pod, rules)
-    if scheduler.pre_enqueue_rejection(cluster.view(pod), cluster) is not None:
-        report = replace(report, supposes=("the scheduler tries the pod", *report.supposes))
-    if report.error:
-        return report
-    eviction, victims = _evictions_on(
-        node.name, scheduler.attempt(view, cluster_without_pod).preemption
-    )
-    return replace(report, eviction=eviction, victims=victims)
-
-
-def _check_rules(
-    pod: PodView, node: NodeView, cluster: ClusterView, hypothetical: HypotheticalRules
-) -> PodOnNode:
-    """Check the pod against every filter rule on one node, and return the report.
+    """Evaluate each scheduling rule for one pod on one node, as if it were not scheduled yet.
 
     Causes that reject the pod before any node is checked, such as an unbound claim, are assumed to
     be fixed.
     """
+    scheduler.require(Ability.FILTER_NODE)
+    view, cluster_without_pod = as_new_pod(as_schedulable(pod, scheduler), cluster)
+    node = cluster_without_pod.nodes[node.name]
+    hypothetical = scheduler.hypothetical_rules(view, cluster_without_pod)
     assumed_fixed = hypothetical.ignored_rejections
-    rejections = tuple(problem.rejection for problem in assumed_fixed)
-    report = PodOnNode(
-        node=node.name,
-        fits=False,
-        room=node_usage(pod, node, cluster),
-        rules=(),
-        supposes=tuple(text for problem in assumed_fixed for text in describe_as_fixed(problem)),
-        error=hypothetical.error,
-    )
+    supposes = tuple(text for problem in assumed_fixed for text in describe_as_fixed(problem))
+    if scheduler.pre_enqueue_rejection(cluster.view(pod), cluster) is not None:
+        supposes = ("the scheduler tries the pod", *supposes)
+    room = node_usage(view, node, cluster_without_pod)
+    report = partial(PodOnNode, node=node.name, room=room, supposes=supposes)
+
     rules = hypothetical.rules
     if rules is None:  # the scheduler would end in an error, so no rule can be checked
-        return report
+        return report(fits=False, rules=(), error=hypothetical.error)
     try:
         trace = rules.trace(node)
     except CycleError as error:
-        return replace(report, error=str(error))
-    return replace(
-        report,
-        fits=not rejections and not trace.verdicts,
-        rules=_results_by_plugin(
-            [*rejections, *trace.verdicts], rules.configured_plugins, rules.applicable_plugins
-        ),
+        return report(fits=False, rules=(), error=str(error))
+    verdicts = [*(problem.rejection for problem in assumed_fixed), *trace.verdicts]
+    preemption = scheduler.attempt(view, cluster_without_pod).preemption
+    eviction, victims = _evictions_on(node.name, preemption)
+    return report(
+        fits=not verdicts,
+        rules=_results_by_plugin(verdicts, rules.configured_plugins, rules.applicable_plugins),
         left_out=not rules.evaluates(node.name),
         fits_without_nominated=trace.fits_without_nominated,
+        eviction=eviction,
+        victims=victims,
     )
 
 
