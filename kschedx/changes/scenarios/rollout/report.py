@@ -180,11 +180,6 @@ class RolloutRun(Record):
     """The reasons why the API server refuses the next pod or ReplicaSet of a stuck rollout."""
 
     @property
-    def workload_outcome(self) -> Outcome | None:
-        """How far the workload gets, in the form that the outcome of every fix has."""
-        return None if self.is_refused or self.unmodelled_plugins else self.end_state
-
-    @property
     def wanted(self) -> int:
         return self.end_state.wanted
 
@@ -192,11 +187,6 @@ class RolloutRun(Record):
     def updated(self) -> int:
         """Number of pods of the new revision that are available at the end."""
         return self.end_state.ready
-
-    @property
-    def broken_budgets(self) -> tuple[str, ...]:
-        """The PodDisruptionBudgets that preemption violates, as "namespace/name"."""
-        return self.end_state.broken_budgets
 
     @property
     def displaced(self) -> tuple[str, ...]:
