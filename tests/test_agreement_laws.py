@@ -19,11 +19,11 @@ from kschedx.answers.question.setup import Setup, set_up
 from kschedx.answers.rollouts.upgrade import UpgradeOptions, simulate_upgrade
 from kschedx.changes.deploy.manifests.plan import ManifestChange
 from kschedx.changes.scenarios.drain.kubectl import DrainOptions
-from kschedx.changes.scenarios.drain.report import DrainOutcome
 from kschedx.changes.scenarios.rollout.change import (
     default_change,
     rollables,
 )
+from kschedx.changes.verdicts.risk import ChangeOutcome
 from kschedx.findings.settings import CheckSettings
 from kschedx.input.files.load import apply_server_defaults
 from kschedx.input.files.manifests import Manifests
@@ -124,7 +124,7 @@ def _silent_passes(item: Rollable, snapshot: Snapshot, setup: Setup, file: str) 
         drain = simulate_drain(snapshot, [node.name], setup, _DRAIN)
         lost = (str(outcome.workload) for outcome in drain.worst.short_workloads)
         told = " ".join((*lost, *warning_lines(drain)))
-        if drain.outcome is DrainOutcome.COMPLETES and str(Owner.of(item)) not in told:
+        if drain.outcome is ChangeOutcome.COMPLETES and str(Owner.of(item)) not in told:
             yield "simulate-drain"
         failure = report_of("simulate-failure", node.name, *cluster)
         if _is_ok(failure) and str(Owner.of(item)) not in " ".join(warning_lines(failure)):

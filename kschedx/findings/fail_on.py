@@ -9,7 +9,7 @@ things that could not be checked.
 import shlex
 from collections.abc import Iterable, Iterator, Sequence
 from enum import StrEnum
-from typing import Final, Protocol, Self
+from typing import Final, Self
 
 from kschedx.advice.fix import Fix
 from kschedx.base.errors import EXIT_FINDING, EXIT_INPUT_UNUSABLE
@@ -38,14 +38,6 @@ FAIL_ON_VALUES: Final = (*FailOn, HARM, UNSAFE, RISK)
 _STRICTEST_FIRST: Final = (FailOn.NOT_CHECKED, FailOn.WARNING)
 _MAX_VALUES_IN_HINT: Final = 20
 """A hint prints up to this many values of --accept. Nobody would paste more."""
-
-
-class FinishedChange(Protocol):
-    """The outcome of a rollout, a drain or any other change."""
-
-    @property
-    def is_problem(self) -> bool:
-        """Whether the outcome is a problem, such as a change that gets stuck."""
 
 
 class Strictness(Record):
@@ -153,7 +145,7 @@ class Strictness(Record):
             issues += failing.doubts
         return issues or failing.issues
 
-    def exit_code(self, outcome: FinishedChange, assessment: Assessment, *, harms: bool) -> int:
+    def exit_code(self, outcome: ChangeOutcome, assessment: Assessment, *, harms: bool) -> int:
         """Return the exit code of a simulation. A refused command counts as unusable input."""
         if outcome is ChangeOutcome.REFUSED:
             return EXIT_INPUT_UNUSABLE

@@ -43,17 +43,6 @@ class Severity(StrEnum):
     NOTE = "note"
 
 
-class CheckOutcome(StrEnum):
-    """What would become of a change. The values are listed from worst to best."""
-
-    FAILS = "fails"
-    """The API server refuses it, or some of its pods would not run."""
-    AT_RISK = "at-risk"
-    """It completes only in some orders of events, or only if a failing workload recovers."""
-    NOT_CHECKED = "not-checked"
-    PASSES = "passes"
-
-
 class FindingMixin:
     """A mixin that derives the message and the best fix of a finding, or of a group of findings.
 

@@ -12,8 +12,16 @@ from typing import Final
 from kschedx.base.record import Record, replace
 from kschedx.changes.verdicts.assessment import Assessment
 from kschedx.changes.verdicts.origin import NEXT_ROLLOUT, RiskOrigin
-from kschedx.changes.verdicts.risk import Doubt, Issue, Risk, RiskTopic, Verdict, origin_of
-from kschedx.findings.findings import CheckOutcome, Finding, Severity
+from kschedx.changes.verdicts.risk import (
+    ChangeOutcome,
+    Doubt,
+    Issue,
+    Risk,
+    RiskTopic,
+    Verdict,
+    origin_of,
+)
+from kschedx.findings.findings import Finding, Severity
 
 NOT_CHECKED: Final = "not-checked"
 _TOPICS_THAT_LET_DEPLOY: Final = (
@@ -351,18 +359,18 @@ def is_error(finding: Finding) -> bool:
     return is_error_by_rule and finding.topic not in _TOPICS_THAT_LET_DEPLOY
 
 
-def outcome_of(finding: Finding) -> CheckOutcome:
+def outcome_of(finding: Finding) -> ChangeOutcome:
     """Return what the finding says about this change, as opposed to later rollouts and drains."""
     if finding.leaves_object_unchecked:  # it is unknown whether the object gets its pods
-        return CheckOutcome.NOT_CHECKED
+        return ChangeOutcome.NOT_CHECKED
     if finding.about == NEXT_ROLLOUT or finding.topic is RiskTopic.DROPPED_FIELD:
-        return CheckOutcome.PASSES  # this apply succeeds, although the finding may be an error
+        return ChangeOutcome.COMPLETES  # this apply succeeds, although the finding may be an error
     # Success depends on the order of events, on a recovery, or on a pipeline filling in a value.
     if finding.topic.is_conditional or finding.topic is RiskTopic.UNFILLED_VALUE:
-        return CheckOutcome.AT_RISK
+        return ChangeOutcome.AT_RISK
     risks = finding.assessment.risks
     if finding.topic is RiskTopic.BROKEN_LINK and finding.assessment.verdict is Verdict.STUCK:
-        return CheckOutcome.AT_RISK  # the container may still listen on the port of its probe
+        return ChangeOutcome.AT_RISK  # the container may still listen on the port of its probe
     if finding.topic is RiskTopic.INVALID_VALUE and not any(risk.is_certain for risk in risks):
-        return CheckOutcome.AT_RISK  # a patch that was not rendered may correct the value
-    return CheckOutcome.FAILS if is_error(finding) else CheckOutcome.PASSES
+        return ChangeOutcome.AT_RISK  # a patch that was not rendered may correct the value
+    return ChangeOutcome.STUCK if is_error(finding) else ChangeOutcome.COMPLETES

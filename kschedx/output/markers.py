@@ -2,7 +2,8 @@
 
 By default, the output of `-o json` includes all fields of a report's class, but none of its
 properties. Annotate a field as `Hidden[int]` to leave it out, and decorate a method with
-`@published` instead of `@property` to include it.
+`@published` instead of `@property` to include it. `Annotated[ChangeOutcome, RolloutOutcome]` shows
+a value in the words of the second type, which `RolloutOutcome.of` gives.
 """
 
 from __future__ import annotations

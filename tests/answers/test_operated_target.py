@@ -93,7 +93,7 @@ def test_replicas_apply_only_to_a_stateful_set():
 
 def test_pods_that_are_never_ready_stop_each_pool():
     report = upgrade(SNAPSHOT, "kafka/k", never_ready=True)
-    assert (report.outcome, report.worst.stuck) == ("deadlock", ("default/k-quorum-2",))
+    assert (report.outcome, report.worst.stuck) == ("stuck", ("default/k-quorum-2",))
 
 
 def test_all_counts_each_resource_once_and_states_its_basis():
@@ -131,7 +131,7 @@ def test_runs_are_not_named_pods(api_version, kind, restart):
 def test_no_fix_removes_a_replica_of_a_database():
     objects = [node("n1"), *operators.zalando("z", "1", *TWO), *deployment("web", "2", "n1")]
     report = upgrade(cluster(objects), "deploy/web")
-    assert report.outcome == "deadlock"
+    assert report.outcome == "stuck"
     assert ("scale-down",) not in [fix.codes for fix in (*report.fixes, *report.avoid)]
 
 

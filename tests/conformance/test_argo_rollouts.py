@@ -6,7 +6,7 @@ import msgspec
 import pytest
 
 from kschedx.changes.scenarios.rollout.description import describe
-from kschedx.changes.scenarios.rollout.report import RolloutOutcome
+from kschedx.changes.verdicts.risk import ChangeOutcome
 from kschedx.model.api.pod import PodTemplate
 from tests.conformance.argo_rollouts import verdict
 from tests.judges.kube_scheduler.compare import lines
@@ -51,6 +51,6 @@ def test_update_from_a_snapshot_is_stuck_where_the_real_one_is(family):
     runs = [simulated_from_snapshot(case) for case, _ in pairs]
 
     assert len(pairs) >= 15
-    assert [run.outcome is RolloutOutcome.DEADLOCK for run in runs] == [
+    assert [run.outcome is ChangeOutcome.STUCK for run in runs] == [
         rest["available"].get("v2", 0) < case["rollout"]["spec"]["replicas"] for case, rest in pairs
     ]

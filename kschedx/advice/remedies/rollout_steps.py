@@ -19,7 +19,7 @@ from kschedx.advice.trials.outcomes import OutcomeSimulator
 from kschedx.advice.wording.fixes import scope_for
 from kschedx.base.words import inflect, join_few_names
 from kschedx.changes.scenarios.rollout.analysis import RolloutAnalysis
-from kschedx.changes.scenarios.rollout.report import RolloutOutcome
+from kschedx.changes.verdicts.risk import ChangeOutcome
 from kschedx.model.api.pod import Pod
 from kschedx.model.cluster.wording.printed_commands import delete_command, kschedx, kubectl
 from kschedx.replay.simulate.change import waits_for_deletion
@@ -67,7 +67,7 @@ def steps_to_continue_rollout(rollout: RolloutAnalysis) -> Iterator[Fix]:
             )
         )
     elif (
-        rollout.run_report.outcome is RolloutOutcome.COMPLETES
+        rollout.run_report.outcome is ChangeOutcome.COMPLETES
         and rollout.worst_run.rollout.deletes_old_pods
     ):
         yield from map(Fix.of_manual_step, _deletion_steps(rollout))

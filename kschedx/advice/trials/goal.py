@@ -46,13 +46,13 @@ from kschedx.changes.detection.runs import as_script_run, drain_in, rollouts_in
 from kschedx.changes.scenarios.drain.damage import workload_outcome_in_drain
 from kschedx.changes.scenarios.drain.description import describe_drain
 from kschedx.changes.scenarios.drain.maintenance import SimulatedMaintenance
-from kschedx.changes.scenarios.drain.report import DrainOutcome, DrainRun
+from kschedx.changes.scenarios.drain.report import DrainRun
 from kschedx.changes.scenarios.failure import SimulatedFailure
 from kschedx.changes.scenarios.missing_pods import why_undecided
 from kschedx.changes.scenarios.pending_pod import evidence_of, with_autoscaler
 from kschedx.changes.scenarios.rollout.analysis import RolloutAnalysis
-from kschedx.changes.scenarios.rollout.report import FailedEdits, RolloutOutcome
-from kschedx.changes.verdicts.risk import Risk, RiskCode, origin_of
+from kschedx.changes.scenarios.rollout.report import FailedEdits
+from kschedx.changes.verdicts.risk import ChangeOutcome, Risk, RiskCode, origin_of
 from kschedx.diagnosis.evidence import Evidence
 from kschedx.diagnosis.investigation import Investigation, investigate
 from kschedx.diagnosis.rejections.funnel import FunnelStage
@@ -491,13 +491,13 @@ class SimulatedEdits(Record, dict=True):
                 self.rollout is not None and not self.rollout.run_report.outcome.may_not_finish
             )
             if self.rollout is not None and risk.code is RiskCode.HELD:
-                completes = self.rollout.run_report.outcome is RolloutOutcome.COMPLETES
+                completes = self.rollout.run_report.outcome is ChangeOutcome.COMPLETES
             return completes and is_prepared
         if goal.drain is not None:
             return (
                 self.drain is not None
                 and self.drain.succeeds
-                and self.drain_run.outcome is DrainOutcome.COMPLETES
+                and self.drain_run.outcome is ChangeOutcome.COMPLETES
             )
         # A simulated failure does not succeed if any workload goes down, but only one counts here.
         if not (is_prepared and (run.succeeds or isinstance(run, SimulatedFailure))):
@@ -546,7 +546,7 @@ class SimulatedEdits(Record, dict=True):
         if (
             rollout
             and self.proposed.edits
-            and rollout.run_report.outcome is RolloutOutcome.COMPLETES
+            and rollout.run_report.outcome is ChangeOutcome.COMPLETES
         ):
             with Allowance(SearchKind.ROLLOUT_OF_FIX):
                 # The restart changes the same simulated cluster. So the cached properties that

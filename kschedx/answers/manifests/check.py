@@ -42,7 +42,7 @@ from kschedx.changes.detection.dry_runs import dry_run_notes
 from kschedx.changes.detection.new_pods.additions import assumed_additions, notes_on_additions
 from kschedx.changes.detection.result import AssessmentOptions
 from kschedx.changes.detection.service_doubts import ABOUT_TRAFFIC
-from kschedx.changes.verdicts.risk import RiskTopic, Verdict
+from kschedx.changes.verdicts.risk import ChangeOutcome, RiskTopic, Verdict
 from kschedx.findings.assumed_cluster import (
     describe_assumed_cluster,
     lacks_assumed_node,
@@ -52,7 +52,7 @@ from kschedx.findings.assumed_cluster import (
 from kschedx.findings.baseline import with_current_names
 from kschedx.findings.check import add_fixes, compare_with_base, find, merge_removal_cases
 from kschedx.findings.fields import with_fields
-from kschedx.findings.findings import CheckOutcome, Finding, worse_than
+from kschedx.findings.findings import Finding, worse_than
 from kschedx.findings.rules import NOT_CHECKED, RULE_OF_TOPIC, is_error, outcome_of
 from kschedx.findings.settings import CheckSettings
 from kschedx.input.files.manifests import Manifests
@@ -259,11 +259,10 @@ def _rolls_out(target: Target) -> bool:
 def _without_repeated_failures(findings: Sequence[Finding]) -> Iterator[Finding]:
     """Yield the findings, without "already-failing" if another finding warns of the same pods."""
     others = (finding for finding in findings if finding.topic is not RiskTopic.ALREADY_FAILING)
-    at_risk = CheckOutcome.AT_RISK
     warned_objects = {
         finding.object
         for finding in others
-        if finding.topic.prevents_scheduling or outcome_of(finding) is at_risk
+        if finding.topic.prevents_scheduling or outcome_of(finding) is ChangeOutcome.AT_RISK
     }
     return (
         finding

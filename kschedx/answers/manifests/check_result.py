@@ -13,7 +13,8 @@ from kschedx.base.record import Record, replace
 from kschedx.base.work import SearchKind
 from kschedx.changes.detection.new_pods.additions import AssumedAddition, notes_on_additions
 from kschedx.changes.verdicts.assumption import Assumption
-from kschedx.findings.findings import CheckOutcome, Finding
+from kschedx.changes.verdicts.risk import ChangeOutcome
+from kschedx.findings.findings import Finding
 from kschedx.findings.rules import with_verdict_of_warning
 from kschedx.findings.settings import CheckSettings
 from kschedx.model.cluster.wording.references import ObjectName
@@ -29,7 +30,7 @@ class CheckedApply(Record):
     nodes_unread: bool
     cluster_assumed: bool
     compared_to_base: bool
-    outcome: CheckOutcome
+    outcome: ChangeOutcome
     checked: tuple[Checked, ...]
     not_checked: tuple[ObjectName, ...]
     deleted: tuple[ObjectName, ...]
@@ -145,10 +146,9 @@ def check_report(result: CheckResult, settings: CheckSettings) -> CheckReport:
     )
 
 
-def worst_outcome(outcomes: Iterable[CheckOutcome]) -> CheckOutcome:
-    """Return the worst of the outcomes; a pass if there are none."""
-    # CheckOutcome lists its values from worst to best.
-    return min(outcomes, key=list(CheckOutcome).index, default=CheckOutcome.PASSES)
+def worst_outcome(outcomes: Iterable[ChangeOutcome]) -> ChangeOutcome:
+    """Return the worst of the outcomes; COMPLETES if there are none."""
+    return min(outcomes, key=lambda outcome: outcome.rank, default=ChangeOutcome.COMPLETES)
 
 
 def distinct[T](of_clusters: Iterable[Iterable[T]]) -> tuple[T, ...]:

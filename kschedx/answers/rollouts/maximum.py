@@ -28,7 +28,6 @@ from kschedx.base.errors import KschedxError
 from kschedx.base.record import Record, replace
 from kschedx.base.words import OnProgress, format_count, no_progress
 from kschedx.changes.scenarios.rollout.change import container_of, with_container, with_replicas
-from kschedx.changes.scenarios.rollout.report import RolloutOutcome
 from kschedx.changes.verdicts.assessment import Assessment
 from kschedx.changes.verdicts.assumption import assumption_rows
 from kschedx.changes.verdicts.outcomes import change_outcome
@@ -363,7 +362,7 @@ class _Search(Record, dict=True):
 
         def works_in_report(steps: int) -> bool:
             report = self._report(steps)
-            return report.outcome is RolloutOutcome.COMPLETES and (
+            return report.outcome is ChangeOutcome.COMPLETES and (
                 may_evict or not _evicts(report.effects)
             )
 
@@ -408,7 +407,7 @@ class _Search(Record, dict=True):
         # A maximum of 0 means that no value works. The report for one step then says why.
         best = self._report(completing) if completing else None
         assessment = self._report(completing or 1).assessment
-        is_next_unknown = failing is not None and failing.outcome is RolloutOutcome.NOT_CHECKED
+        is_next_unknown = failing is not None and failing.outcome is ChangeOutcome.NOT_CHECKED
         if best and failing and is_next_unknown:
             # The next value may work too, so what could not be checked there is a doubt here.
             assessment = Assessment.of(
@@ -541,6 +540,6 @@ def _failure_reason(report: RolloutReport | None) -> str:
     """Return why the value of this report is above a maximum; empty without a report."""
     if report is None:
         return ""
-    if report.outcome is RolloutOutcome.AT_RISK:
+    if report.outcome is ChangeOutcome.AT_RISK:
         return f"it may deadlock: {report.reason}"
     return report.reason or "it may evict other pods"

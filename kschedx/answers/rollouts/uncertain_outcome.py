@@ -8,17 +8,16 @@ the reason.
 from collections.abc import Callable, Mapping
 
 from kschedx.base.words import as_sentence
-from kschedx.changes.scenarios.rollout.report import RolloutOutcome
 from kschedx.changes.scenarios.summary import Summary
 from kschedx.changes.verdicts.assessment import Assessment
-from kschedx.changes.verdicts.risk import Verdict
+from kschedx.changes.verdicts.risk import ChangeOutcome, Verdict
 from kschedx.model.cluster.wording.references import ObjectName
 
-type FindUncertain = Callable[[Mapping[ObjectName, RolloutOutcome]], Mapping[ObjectName, Summary]]
+type FindUncertain = Callable[[Mapping[ObjectName, ChangeOutcome]], Mapping[ObjectName, Summary]]
 """A function that gets each workload's simulated outcome, and says why some are uncertain."""
 
 
-def trust_all_outcomes(outcomes: Mapping[ObjectName, RolloutOutcome]) -> dict[ObjectName, Summary]:
+def trust_all_outcomes(outcomes: Mapping[ObjectName, ChangeOutcome]) -> dict[ObjectName, Summary]:
     """Return no reasons. This is the `FindUncertain` for a change that is fully known."""
     return {}
 

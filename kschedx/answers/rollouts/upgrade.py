@@ -46,14 +46,10 @@ from kschedx.changes.scenarios.rollout.change import (
 from kschedx.changes.scenarios.rollout.deadlock import DeadlockCause
 from kschedx.changes.scenarios.rollout.description import describe
 from kschedx.changes.scenarios.rollout.policies import compare_policies
-from kschedx.changes.scenarios.rollout.report import (
-    KeyEvent,
-    PolicyOutcome,
-    RolloutOutcome,
-    RolloutRun,
-)
+from kschedx.changes.scenarios.rollout.report import KeyEvent, PolicyOutcome, RolloutRun
 from kschedx.changes.scenarios.summary import Summary
 from kschedx.changes.verdicts.assessment import Assessment
+from kschedx.changes.verdicts.risk import ChangeOutcome
 from kschedx.model.api.meta import Object
 from kschedx.model.api.validation import InvalidField, ValidationFault
 from kschedx.model.api.workloads.rollable import Rollable, as_rollable
@@ -180,7 +176,7 @@ def simulate_upgrade(
         return report
     # If the rollout may stop, the search for fixes can add rows, so only the verdict is final.
     outcome = result.worst_rollout.outcome
-    may_add_rows = outcome.is_problem or outcome is RolloutOutcome.HELD
+    may_add_rows = outcome.is_problem or outcome is ChangeOutcome.HELD
     options.on_settled(report, Settled.VERDICT if may_add_rows else Settled.ROWS)
     fixes = search_change_fixes(result, wants_all=options.all_fixes)
     fixes = fixes.with_diffs_of(manifests_in(options.writes))
@@ -229,7 +225,7 @@ class RolloutReporter(Record, dict=True):
             written_from_source=simulated.controller.untested_features,
             scheduler=scheduler.name,
             version_assumed=self.setup.version_assumed and scheduler is self.setup.scheduler,
-            outcome=RolloutOutcome.NOT_CHECKED if why_uncertain else analysis.outcome,
+            outcome=ChangeOutcome.NOT_CHECKED if why_uncertain else analysis.outcome,
             worst=self._worst_run,
             best=self._best_run,
             search=result.order_search,
@@ -309,7 +305,7 @@ class RolloutReporter(Record, dict=True):
         if self._why_uncertain is None:
             return run
         reason = format_as_paragraph(self._why_uncertain)
-        return replace(run, outcome=RolloutOutcome.NOT_CHECKED, reason=reason)
+        return replace(run, outcome=ChangeOutcome.NOT_CHECKED, reason=reason)
 
     @cached_property
     def _best_run(self) -> RolloutRun | None:

@@ -42,11 +42,10 @@ from kschedx.changes.scenarios.rollout.new_pods import (
     MAX_SIMULATED_CASES,
     extra_pods,
 )
-from kschedx.changes.scenarios.rollout.report import RolloutOutcome
 from kschedx.changes.scenarios.summary import Summary, assumption_row
 from kschedx.changes.verdicts.assessment import Assessment
 from kschedx.changes.verdicts.assumption import assumption_rows
-from kschedx.changes.verdicts.risk import RiskCode
+from kschedx.changes.verdicts.risk import ChangeOutcome, RiskCode
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.cluster.mutations.new_pod import next_pod_of
@@ -139,7 +138,7 @@ def simulate_all(
                 workload, capacity_proof, snapshot
             ):
                 name = ObjectName.of(workload)
-                summary = RolloutSummary(name, RolloutOutcome.COMPLETES, proved=True)
+                summary = RolloutSummary(name, ChangeOutcome.COMPLETES, proved=True)
                 basis = CONTROLLERS[type(workload)].value.model_basis
                 summaries.append(replace(summary, controller_basis=basis))
             else:
@@ -214,11 +213,10 @@ def _is_safe_without_simulation(
 
 def _sort_worst_first(rollouts: list[RolloutSummary]) -> None:
     """Sort the list in place by verdict, then with the stuck rollouts first, then by name."""
-    outcomes = list(RolloutOutcome)
     rollouts.sort(
         key=lambda rollout: (
             rollout.assessment.verdict.rank,
-            outcomes.index(rollout.outcome) if rollout.outcome.is_problem else len(outcomes),
+            rollout.outcome.rank if rollout.outcome.is_problem else len(ChangeOutcome),
             rollout.workload.namespace,
             rollout.workload,
         )
@@ -309,7 +307,7 @@ def _with_cause_of_verdict(summary: RolloutSummary, report: RolloutReport) -> Ro
     cause = summary.cause
     if risks and not summary.outcome.is_problem and risks[0].code is not RiskCode.HELD:
         cause = risks[0].message
-        if summary.outcome is RolloutOutcome.HELD and summary.cause:
+        if summary.outcome is ChangeOutcome.HELD and summary.cause:
             cause = f"{cause}. It is also held: {summary.cause}"
     assumption_rows = tuple(row for row in report.rows if row.label is Label.ASSUMES)
     return replace(
@@ -332,7 +330,7 @@ def _describe_health_assumptions(
     # A workload has `direct_pod_owners` if it is an operator's custom resource.
     operated = [workload for workload in workloads if workload.direct_pod_owners]
     unhealthy = {ObjectName.of(item) for item in operated if has_bad_health(item, snapshot)}
-    held = {rollout.workload for rollout in rollouts if rollout.outcome is RolloutOutcome.HELD}
+    held = {rollout.workload for rollout in rollouts if rollout.outcome is ChangeOutcome.HELD}
     if recovering := sorted(map(str, unhealthy - held)):
         yield f"the health of {join_few_names(recovering)} recovers"
     if len(unhealthy) < len(operated):
@@ -373,12 +371,12 @@ def simulate_together(
         change = ", ".join(report.change) or "nothing to roll out"
         warnings = (row for row in report.rows if is_warning(row) and row not in common_rows)
         entry_rows = (row for row in warnings if row.label is not Label.ASSUMES)
-        if report.outcome is RolloutOutcome.COMPLETES:
+        if report.outcome is ChangeOutcome.COMPLETES:
             # The assessment also has the risks for other workloads. Show only this workload's.
             risks = (risk for risk in report.assessment.risks if risk.workload == report.workload)
             summary = replace(summary, cause=next((risk.message for risk in risks), ""))
         rollouts.append(replace(summary, reason=summary.reason or change, rows=tuple(entry_rows)))
-    rollouts.sort(key=lambda rollout: list(RolloutOutcome).index(rollout.outcome))
+    rollouts.sort(key=lambda rollout: rollout.outcome.rank)
     reasons = options.find_uncertain({rollout.workload: rollout.outcome for rollout in rollouts})
     for position, rollout in enumerate(rollouts):
         if why := reasons.get(rollout.workload):
@@ -403,7 +401,7 @@ def _summarize_uncertain_rollout(simulated: RolloutSummary, why: Summary) -> Rol
     """Return the list's entry for a rollout whose `simulated` outcome cannot be trusted."""
     return RolloutSummary(
         simulated.workload,
-        RolloutOutcome.NOT_CHECKED,
+        ChangeOutcome.NOT_CHECKED,
         proved=False,
         reason=format_as_paragraph(why),
         cause=why.cause,

@@ -30,9 +30,9 @@ from kschedx.changes.detection.refusals.fields import (
     invalid_fields,
     problems_with_fault,
 )
-from kschedx.changes.scenarios.rollout.report import RolloutOutcome
 from kschedx.changes.scenarios.summary import Summary
 from kschedx.changes.verdicts.doubt_subject import Uncertainty
+from kschedx.changes.verdicts.risk import ChangeOutcome
 from kschedx.model.api.validation import ValidationFault
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.api.workloads.workload import runs_to_completion
@@ -49,7 +49,7 @@ from kschedx.replay.apiserver.validation.refusals import invalid_settings
 from kschedx.rows.row import Label, Row
 
 Answer = RolloutReport | RolloutList
-Outcomes = Mapping[ObjectName, RolloutOutcome]
+Outcomes = Mapping[ObjectName, ChangeOutcome]
 _ONE_OFF_ASSUMPTION = "Jobs, hooks and bare pods are not simulated; kschedx check does that"
 
 
@@ -101,7 +101,7 @@ def simulate_manifests(
         raise KschedxError("immutable-field", first_refusal)
 
     chosen = _choose_workloads(possible_plans, change, selection)
-    outcomes_if_removed: dict[ObjectName, RolloutOutcome] = {}
+    outcomes_if_removed: dict[ObjectName, ChangeOutcome] = {}
     if unknown_removals is not None:
         quick_options = replace(options, with_fixes=False, simulates_rollback=False)
         outcomes_if_removed = _outcome_by_workload(
@@ -353,7 +353,7 @@ def _scaling_rows(plan: ApplyPlan, simulated: Sequence[Rollable]) -> Iterator[Ro
             )
 
 
-def _outcome_by_workload(answer: Answer) -> dict[ObjectName, RolloutOutcome]:
+def _outcome_by_workload(answer: Answer) -> dict[ObjectName, ChangeOutcome]:
     rollouts = answer.rollouts if isinstance(answer, RolloutList) else (answer,)
     return {rollout.workload: rollout.outcome for rollout in rollouts}
 

@@ -20,7 +20,7 @@ from kschedx.changes.detection.result import AssessmentOptions, ChangeResult, De
 from kschedx.changes.detection.runs import as_script_run, drain_in, rollouts_in
 from kschedx.changes.scenarios.drain.maintenance import MAX_NODES_OF_SMALL_DRAIN
 from kschedx.changes.scenarios.failure import SimulatedFailure
-from kschedx.changes.scenarios.rollout.report import RolloutOutcome, Search
+from kschedx.changes.scenarios.rollout.report import Search
 from kschedx.model.api.node import Node
 from kschedx.model.cluster.workloads.ownership import Owner, is_one_per_node
 from kschedx.replay.simulate import chance
@@ -189,7 +189,7 @@ def _analyse_rollouts(
                 rollout_runs, options.event_order, with_new_pods=with_arriving_pods, dip=dip
             )
         )
-    return sorted(analyses, key=lambda analysis: list(RolloutOutcome).index(analysis.outcome))
+    return sorted(analyses, key=lambda analysis: analysis.outcome.rank)
 
 
 def _analyse_drain(runs: Sequence[Simulated]) -> DrainAnalysis | None:

@@ -198,20 +198,25 @@ class RiskTopic(Enum):
 
 
 class ChangeOutcome(StrEnum):
-    """How a change ends. The values are listed from worst to best."""
+    """How a change ends. The values are listed from worst to best.
+
+    Each report has its own words for them, in `output/reports/outcome_words.py`.
+    """
 
     REFUSED = "refused"
     """The API server refuses a command."""
     STUCK = "stuck"
-    """A command never ends, or a changed workload does not get its pods."""
+    """A rollout, a drain or a command never ends, or a changed workload does not get its pods."""
     FAILS = "fails"
     """After a failure of nodes, a workload ends with no Ready pod, or below its budget."""
     AT_RISK = "at-risk"
-    """It gets stuck or fails in some orders of events."""
+    """It gets stuck or fails in some orders of events, or unless a pod or a budget recovers."""
     NOT_CHECKED = "not-checked"
     """The outcome depends on something that is missing from the snapshot or not modelled."""
     HELD = "held"
     """A setting holds a rollout, such as a pause or a partition."""
+    BY_FORCE = "by-force"
+    """A node upgrade completes only because nodes are removed while pods still run on them."""
     COMPLETES = "completes"
     SURVIVES = "survives"
     """After a failure of nodes, every workload ends with a Ready pod, and within its budget."""
@@ -222,6 +227,11 @@ class ChangeOutcome(StrEnum):
     def is_problem(self) -> bool:
         """Whether the outcome is a problem: `AT_RISK` or worse."""
         return self.rank <= ChangeOutcome.AT_RISK.rank
+
+    @property
+    def may_not_finish(self) -> bool:
+        """Whether the outcome is a problem, or could not be checked."""
+        return self.is_problem or self is ChangeOutcome.NOT_CHECKED
 
     @property
     def rank(self) -> int:

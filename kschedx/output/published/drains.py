@@ -8,13 +8,13 @@ from kschedx.changes.scenarios.drain.report import (
     BudgetUse,
     DrainedNodeRun,
     DrainEvent,
-    DrainOutcome,
     DrainRun,
     why_short,
 )
 from kschedx.model.cluster.clock import Seconds
 from kschedx.output.published.forms import published_form_of
 from kschedx.output.published.outcomes import WorkloadReadinessJson
+from kschedx.output.reports.outcome_words import DrainOutcome
 from kschedx.replay.simulate.outcome import Outcome
 
 
@@ -178,7 +178,7 @@ class DrainRunJson(Record):
     @classmethod
     def convert(cls, run: DrainRun) -> Self:
         return cls(
-            outcome=run.outcome,
+            outcome=DrainOutcome.of(run.outcome),
             stopped_at=run.stopped_at,
             nodes=run.nodes,
             blocked=run.blocked,

@@ -10,7 +10,6 @@ from kschedx.changes.scenarios.rollout.report import (
     FailedEdits,
     NewPod,
     PolicyOutcome,
-    RolloutOutcome,
     RolloutRun,
     Search,
     TimelineEntry,
@@ -20,6 +19,7 @@ from kschedx.changes.scenarios.rollout.report import (
 from kschedx.model.cluster.clock import Seconds
 from kschedx.output.published.forms import published_form_of
 from kschedx.output.published.outcomes import WorkloadReadinessJson
+from kschedx.output.reports.outcome_words import RolloutOutcome
 from kschedx.replay.simulate.controllers.facts import StrategyStep
 from kschedx.replay.simulate.outcome import Outcome
 
@@ -165,7 +165,7 @@ class RolloutRunJson(Record):
     @classmethod
     def convert(cls, run: RolloutRun) -> Self:
         return cls(
-            outcome=run.outcome,
+            outcome=RolloutOutcome.of(run.outcome),
             old=run.old,
             seconds=run.seconds,
             stuck=run.stuck,
@@ -206,7 +206,8 @@ class PolicyOutcomeJson(Record):
 
     @classmethod
     def convert(cls, outcome: PolicyOutcome) -> Self:
-        return cls(policy=outcome.policy, outcome=outcome.outcome, reason=outcome.reason)
+        word = RolloutOutcome.of(outcome.outcome) if outcome.outcome else None
+        return cls(policy=outcome.policy, outcome=word, reason=outcome.reason)
 
 
 @published_form_of(FailedEdits)

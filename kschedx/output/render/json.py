@@ -50,8 +50,8 @@ class PublishedField(NamedTuple):
     """The attribute's name, such as "node_count"."""
     key: str
     """The JSON key, such as "nodeCount"."""
-    marker: str
-    """One of the markers in kschedx.output.markers, such as SHORTENED; "" for none."""
+    marker: Any
+    """A marker of kschedx.output.markers, such as SHORTENED or an enum of words; "" for none."""
 
 
 @cache
@@ -61,14 +61,15 @@ def published_fields(kind: type[Record]) -> tuple[PublishedField, ...]:
     Fields come before properties. Members of base classes come before those of subclasses.
     """
     hints = get_type_hints(kind, include_extras=True)
-    names = list(kind.__struct_fields__)
+    hints = {name: hints[name] for name in kind.__struct_fields__}
     for base in reversed(kind.__mro__):
-        names += [name for name, value in vars(base).items() if isinstance(value, published)]
+        for name, value in vars(base).items():
+            if isinstance(value, published):
+                hints[name] = get_type_hints(value.fget, include_extras=True)["return"]
     fields = []
-    for name in dict.fromkeys(names):  # an overridden property occurs twice
+    for name, hint in hints.items():
         # A marker is the first metadata of an annotation such as Annotated[str, HIDDEN].
-        metadata: tuple[str, ...] = getattr(hints.get(name), "__metadata__", ())
-        marker = metadata[0] if metadata else ""
+        marker = getattr(hint, "__metadata__", ("",))[0]
         if marker != HIDDEN:
             fields.append(PublishedField(name, camel_case(name), marker))
     return tuple(fields)
@@ -128,6 +129,8 @@ def _convert_record(record: Any) -> dict[str, Any]:
             published_values[key] = list(value[:MAX_NODE_NAMES])
         elif marker == NAMED:  # a mapping whose keys are snake_case names
             published_values[key] = _convert_mapping(value, _convert_record_in_facts)
+        elif marker and value is not None:  # an enum of words
+            published_values[key] = marker.of(value).value
         else:
             published_values[key] = _convert(value, _convert_record)
     return published_values

@@ -8,9 +8,9 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
-from kschedx.changes.scenarios.rollout.report import RolloutOutcome
 from kschedx.changes.verdicts.risk import Verdict
 from kschedx.findings.findings import Severity
+from kschedx.output.reports.outcome_words import RolloutOutcome
 
 if TYPE_CHECKING:
     from kschedx.output.reports.check import CheckReport

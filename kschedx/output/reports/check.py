@@ -10,7 +10,7 @@ The fields and `@published` properties appear in JSON, except for the `Hidden` f
 
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from typing import Final, Self
+from typing import Annotated, Final, Self
 
 from kschedx.advice.fix import Fix
 from kschedx.advice.fixes import RejectedFix
@@ -28,16 +28,10 @@ from kschedx.changes.detection.new_pods.additions import AssumedAddition
 from kschedx.changes.verdicts.assessment import Assessment
 from kschedx.changes.verdicts.assumption import Assumption
 from kschedx.changes.verdicts.doubt_subject import Uncertainty
-from kschedx.changes.verdicts.risk import Doubt, RiskCode, RiskTopic, Verdict
+from kschedx.changes.verdicts.risk import ChangeOutcome, Doubt, RiskCode, RiskTopic, Verdict
 from kschedx.findings.accept import without_accepted
 from kschedx.findings.fail_on import Strictness
-from kschedx.findings.findings import (
-    CheckOutcome,
-    Finding,
-    FindingMixin,
-    Severity,
-    format_position,
-)
+from kschedx.findings.findings import Finding, FindingMixin, Severity, format_position
 from kschedx.findings.rules import NOT_CHECKED, RULE_BY_CODE
 from kschedx.input.files.repository_parts import PartState, RepositoryPart
 from kschedx.model.cluster.wording.command_line import (
@@ -47,6 +41,7 @@ from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.snapshot.field_path import ManifestField
 from kschedx.model.snapshot.snapshot import Source
 from kschedx.output.markers import Hidden, published
+from kschedx.output.reports.outcome_words import CheckOutcome
 from kschedx.output.reports.report import Report
 from kschedx.replay.simulate.effect import Effect, worst_per_workload
 from kschedx.rows.row import Row
@@ -273,7 +268,7 @@ class CheckReport(Report, kw_only=True):
     checked: tuple[Checked, ...]
     findings: tuple[Finding, ...]
     """The findings, one for each object and cause, the most severe first."""
-    outcome: CheckOutcome = CheckOutcome.PASSES
+    outcome: Annotated[ChangeOutcome, CheckOutcome] = ChangeOutcome.COMPLETES
     """What would become of this change, whatever the settings and the baseline let through.
 
     Findings of the --base manifests do not count, nor do those about later rollouts and drains.
@@ -451,7 +446,7 @@ class CheckReport(Report, kw_only=True):
             no_problems = "no new problems" if self.compared_to_base else "no problems"
             workloads = format_count(len(self.checked), "workload")
             text = f"{finding_counts or no_problems} in {workloads}, {against_nodes}."
-            is_at_risk = finding_counts and self.outcome is CheckOutcome.AT_RISK
+            is_at_risk = finding_counts and self.outcome is ChangeOutcome.AT_RISK
             if is_at_risk and not self._uncertainty_text:  # that text says "may" already
                 text += " The change is at risk."
             if self.not_checked:

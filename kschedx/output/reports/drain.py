@@ -5,13 +5,17 @@ is a drain in which new nodes replace the drained ones. Simultaneous events can 
 orders, so the drain may be simulated more than once, and the report keeps the worst run.
 """
 
+from typing import Annotated
+
 from kschedx.advice.fix import Fix
 from kschedx.advice.fixes import fix_by_number
 from kschedx.base.words import MAX_NAMES_LISTED, format_count, join_names
-from kschedx.changes.scenarios.drain.report import DrainOutcome, DrainRun
+from kschedx.changes.scenarios.drain.report import DrainRun
 from kschedx.changes.scenarios.rollout.report import Search
+from kschedx.changes.verdicts.risk import ChangeOutcome
 from kschedx.model.cluster.nodes.pools import Pool
 from kschedx.output.markers import Hidden
+from kschedx.output.reports.outcome_words import DrainOutcome
 from kschedx.output.reports.simulation import SimulationReport
 from kschedx.replay.simulate.controllers.facts import Basis
 
@@ -28,7 +32,7 @@ class DrainReport(SimulationReport, kw_only=True):
 
     Empty if the nodes are only drained and not replaced.
     """
-    outcome: DrainOutcome
+    outcome: Annotated[ChangeOutcome, DrainOutcome]
     worst: DrainRun
     """The simulation of the drain in which events happen in the least favourable order."""
     best: DrainRun | None = None

@@ -7,7 +7,7 @@ The fields and `@published` properties appear in JSON, except for the `Hidden` f
 """
 
 from collections.abc import Mapping, Sequence
-from typing import Final
+from typing import Annotated, Final
 
 from kschedx.advice.fix import Fix
 from kschedx.advice.fixes import fix_by_number
@@ -19,16 +19,16 @@ from kschedx.changes.scenarios.rollout.report import (
     KeyEvent,
     NewPod,
     PolicyOutcome,
-    RolloutOutcome,
     RolloutRun,
     Search,
     TimelineEntry,
 )
 from kschedx.changes.verdicts.assessment import Assessment, describe_verdict_counts
 from kschedx.changes.verdicts.doubt_subject import Uncertainty
-from kschedx.changes.verdicts.risk import Doubt, Verdict
+from kschedx.changes.verdicts.risk import ChangeOutcome, Doubt, Verdict
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.output.markers import Hidden, published
+from kschedx.output.reports.outcome_words import RolloutOutcome
 from kschedx.output.reports.report import Report
 from kschedx.output.reports.simulation import SimulationReport
 from kschedx.replay.simulate.controllers.facts import Basis, StrategyStep
@@ -64,7 +64,7 @@ class RolloutReport(SimulationReport, kw_only=True):
 
     They were written from the controller's source code, and not compared with the real controller.
     """
-    outcome: RolloutOutcome
+    outcome: Annotated[ChangeOutcome, RolloutOutcome]
     worst: RolloutRun
     """The simulation of the rollout in which events happen in the least favourable order."""
     best: RolloutRun | None
@@ -154,7 +154,7 @@ class RolloutReport(SimulationReport, kw_only=True):
         run = self.worst
         lines = [wait.message for wait in run.waits]
         # Say what undoing the rollout does only if that fails, or if the rollout is deadlocked.
-        if run.undo is not None and (not run.undo.helps or run.outcome is RolloutOutcome.DEADLOCK):
+        if run.undo is not None and (not run.undo.helps or run.outcome is ChangeOutcome.STUCK):
             lines.append(run.undo.message)
         lines += run.notes
         if run.displaced:
@@ -197,7 +197,7 @@ class RolloutSummary(Record):
     """The result of one workload's rollout, in a list of several."""
 
     workload: ObjectName
-    outcome: RolloutOutcome
+    outcome: Annotated[ChangeOutcome, RolloutOutcome]
     proved: bool
     """Whether the rollout was shown to complete without simulating it.
 
@@ -232,7 +232,7 @@ class RolloutSummary(Record):
     @property
     def is_uneventful(self) -> bool:
         """Whether the rollout completes, and nothing more is to be said."""
-        return self.outcome is RolloutOutcome.COMPLETES and not (self.cause or self.rows)
+        return self.outcome is ChangeOutcome.COMPLETES and not (self.cause or self.rows)
 
     @published
     def message(self) -> str:
@@ -276,13 +276,13 @@ class RolloutList(Report, kw_only=True):
     """Why the objects in `not_checked` are not simulated. It is not shown if `together` is set."""
 
     @published
-    def outcome(self) -> RolloutOutcome:
+    def outcome(self) -> Annotated[ChangeOutcome, RolloutOutcome]:
         """The worst outcome among the rollouts."""
         outcomes = [rollout.outcome for rollout in self.rollouts]
         without_rollouts = (
-            RolloutOutcome.NOT_CHECKED if self.not_checked else RolloutOutcome.COMPLETES
+            ChangeOutcome.NOT_CHECKED if self.not_checked else ChangeOutcome.COMPLETES
         )
-        return min(outcomes, key=list(RolloutOutcome).index, default=without_rollouts)
+        return min(outcomes, key=lambda outcome: outcome.rank, default=without_rollouts)
 
     @published
     def effects(self) -> tuple[Effect, ...]:
@@ -306,8 +306,7 @@ class RolloutList(Report, kw_only=True):
             return self.assessment.verdict_text(f"all {len(verdicts)} rollouts would complete")
         verdicts += (Verdict.NOT_CHECKED for _ in self.not_checked)
         may_be_stuck = sum(
-            rollout.outcome is RolloutOutcome.AT_RISK
-            and rollout.assessment.verdict is Verdict.STUCK
+            rollout.outcome is ChangeOutcome.AT_RISK and rollout.assessment.verdict is Verdict.STUCK
             for rollout in self.rollouts
         )
         counts = describe_verdict_counts(verdicts, "rollout", may_be_stuck)

@@ -8,7 +8,7 @@
 The fields and `@published` properties appear in JSON, except for the `Hidden` fields.
 """
 
-from typing import Final
+from typing import Annotated, Final
 
 from kschedx.advice.fix import Fix
 from kschedx.advice.fixes import fix_by_number
@@ -29,6 +29,7 @@ from kschedx.changes.verdicts.risk import ChangeOutcome, Risk, Verdict
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.output.markers import Hidden, NodeNames, published
 from kschedx.output.reports.drain import DrainReport
+from kschedx.output.reports.outcome_words import WhatIfOutcome
 from kschedx.output.reports.simulation import SimulationReport
 from kschedx.output.reports.upgrade import RolloutReport
 from kschedx.replay.simulate.effect import Effect
@@ -64,7 +65,7 @@ class BrokenWorkload(Record):
 class WhatIfReport(SimulationReport, kw_only=True):
     """The base class of the reports on a "what if" question."""
 
-    outcome: ChangeOutcome
+    outcome: Annotated[ChangeOutcome, WhatIfOutcome]
     fixes: tuple[Fix, ...] = ()
     """The changes that help, if they are made beforehand."""
     heading: Hidden[str] = "What to do beforehand"
@@ -100,7 +101,7 @@ class TriedCommand(Record):
     """The words after the program, such as "rollout restart"."""
     objects: tuple[ObjectName, ...]
     """The objects that the command changes, or waits for."""
-    outcome: ChangeOutcome | None
+    outcome: Annotated[ChangeOutcome | None, WhatIfOutcome]
     """How the command itself ends; null if bash does not run it."""
     program: str = "kubectl"
     """The program that the command runs: "kubectl", or "helm" for a command of Helm."""
@@ -110,7 +111,8 @@ class TriedCommand(Record):
         """The command and its outcome, in one line."""
         names = join_few_names(list(map(str, self.objects)))
         command = " ".join(filter(None, (self.verb, names)))
-        return f"line {self.line}, {command}: {self.outcome or 'not reached'}"
+        word = WhatIfOutcome.of(self.outcome) if self.outcome else "not reached"
+        return f"line {self.line}, {command}: {word}"
 
 
 class ScriptReport(WhatIfReport, kw_only=True):
@@ -192,7 +194,7 @@ class NodeCase(Record):
     name: str
     """The name of the node, or the value of the label."""
     nodes: NodeNames
-    outcome: ChangeOutcome
+    outcome: Annotated[ChangeOutcome, WhatIfOutcome]
     cause: str
     """Why the case gets stuck or fails, or else its worst harm; empty if there is none."""
     effects: tuple[Effect, ...]

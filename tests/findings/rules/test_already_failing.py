@@ -37,7 +37,7 @@ def test_base_does_not_hide_the_finding() -> None:
 
 @pytest.mark.parametrize(
     ("replicas", "outcome", "failed"),
-    [(1, "passes", False), (2, "at-risk", False), (3, "fails", True)],
+    [(1, "completes", False), (2, "at-risk", False), (3, "stuck", True)],
 )
 def test_outcome_says_what_the_exit_code_does_not(
     replicas: int, outcome: str, failed: bool

@@ -18,6 +18,7 @@ from functools import cache
 from typing import Any, Final, Literal, Union, get_args, get_origin, get_type_hints
 
 from kschedx.base.record import Record
+from kschedx.changes.verdicts.risk import ChangeOutcome
 from kschedx.model.cluster.wording.command_line import (
     CommandLine,
 )
@@ -92,7 +93,10 @@ def _add(kind: type, parts: dict[str, Schema]) -> None:
         if marker == SHORTENED:
             properties[count_key(key)] = {"type": "integer", **described}
             described = {"description": f"Up to {MAX_NODE_NAMES} of their names"}
-        properties[key] = _schema(hints[name], parts) | described
+        hint = hints[name]
+        if isinstance(marker, enum.EnumType):
+            hint = marker | None if type(None) in get_args(hint) else marker
+        properties[key] = _schema(hint, parts) | described
     parts[_name(kind)] = {
         "title": _name(kind),
         "description": _text(kind.__doc__ or ""),
@@ -129,6 +133,7 @@ def _schema(hint: Any, parts: dict[str, Schema]) -> Schema:
         named = {} if names == _PLAIN[str] else {"propertyNames": names}
         return {"type": "object", **named, "additionalProperties": _schema(arguments[1], parts)}
     if issubclass(hint, enum.Enum):
+        assert hint is not ChangeOutcome, "publish it in the words of outcome_words.py"
         return {"enum": [code(value) for value in hint]}
     assert issubclass(hint, Record), f"{hint} has no schema"
     form = form_for(hint) or hint

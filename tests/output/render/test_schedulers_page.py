@@ -14,6 +14,7 @@ from kschedx.model.api.release import NEWEST_MINOR
 from kschedx.model.api.workloads.statefulset import StatefulSet
 from kschedx.model.cluster.clock import format_time
 from kschedx.model.cluster.workloads.revisions import with_restart
+from kschedx.output.reports.outcome_words import RolloutOutcome
 from kschedx.replay.engine.queue import Seconds
 from kschedx.replay.schedulers.choice import SchedulerChoice
 from kschedx.replay.schedulers.factory import ENGINES, release_of
@@ -76,7 +77,7 @@ def side_by_side() -> str:
             [f"t+{format_time(time)}", *("<br>".join(each.get(time, ())) for each in happened)]
             for time in times
         ),
-        ["outcome", *(f"**{run.outcome}**" for _, run in columns)],
+        ["outcome", *(f"**{RolloutOutcome.of(run.outcome)}**" for _, run in columns)],
     ]
     return "".join(f"| {' | '.join(row)} |\n" for row in rows)
 

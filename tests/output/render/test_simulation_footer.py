@@ -6,7 +6,8 @@ import pytest
 
 from kschedx.answers.rollouts.upgrade import simulate_upgrade
 from kschedx.base.record import replace
-from kschedx.changes.scenarios.rollout.report import RolloutOutcome, Search
+from kschedx.changes.scenarios.rollout.report import Search
+from kschedx.changes.verdicts.risk import ChangeOutcome
 from kschedx.model.cluster.workloads.revisions import with_restart
 from kschedx.output.reports.upgrade import RolloutList, RolloutReport, RolloutSummary
 from kschedx.replay.simulate.controllers.facts import Basis
@@ -59,7 +60,7 @@ def test_footer_of_a_list_names_only_the_untested_kinds() -> None:
     rollouts = tuple(
         RolloutSummary(
             replace(rollout().workload, kind=kind),
-            RolloutOutcome.COMPLETES,
+            ChangeOutcome.COMPLETES,
             proved=False,
             controller_basis=basis,
         )

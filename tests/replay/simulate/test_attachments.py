@@ -8,7 +8,7 @@ from kschedx.answers.rollouts.upgrade import simulate_upgrade
 from kschedx.answers.rollouts.upgrade_list import simulate_all
 from kschedx.base.record import replace
 from kschedx.changes.scenarios.rollout.description import describe
-from kschedx.changes.scenarios.rollout.report import RolloutOutcome
+from kschedx.changes.verdicts.risk import ChangeOutcome
 from kschedx.model.cluster.workloads.revisions import with_restart
 from kschedx.model.snapshot.snapshot import Snapshot
 from tests.replay.simulate.clusters import (
@@ -82,7 +82,7 @@ STOPS = {"a csi volume": CSI, "an old in-tree volume": {"awsElasticBlockStore": 
 def test_a_pod_on_another_node_waits_for_the_volume(case: str) -> None:
     run = describe(rolled(cluster(*NODES, OTHER, _disk(STOPS[case]), _web(SURGE))))
 
-    assert run.outcome is RolloutOutcome.DEADLOCK
+    assert run.outcome is ChangeOutcome.STUCK
     new = next(key for key in run.stuck).removeprefix("default/")
     assert run.reason == (
         f"{new} cannot start on n2: the volume of claim data is attached to n1, "
@@ -113,20 +113,20 @@ def test_an_unknown_driver_is_not_checked() -> None:
 
     run = describe(rolled(snapshot))
 
-    assert run.outcome is RolloutOutcome.NOT_CHECKED
+    assert run.outcome is ChangeOutcome.NOT_CHECKED
     assert f"it is not known whether {DRIVER} allows two nodes" in run.reason
 
 
 @pytest.mark.parametrize(
     ("provisioner", "outcome"),
     [
-        ("other", RolloutOutcome.DEADLOCK),
-        ("kubernetes.io/aws-ebs", RolloutOutcome.DEADLOCK),
-        ("example.com/unheard-of", RolloutOutcome.NOT_CHECKED),
+        ("other", ChangeOutcome.STUCK),
+        ("kubernetes.io/aws-ebs", ChangeOutcome.STUCK),
+        ("example.com/unheard-of", ChangeOutcome.NOT_CHECKED),
     ],
 )
 def test_pods_on_two_nodes_do_not_share_a_new_volume(
-    provisioner: str, outcome: RolloutOutcome
+    provisioner: str, outcome: ChangeOutcome
 ) -> None:
     named = {"apiVersion": "storage.k8s.io/v1", "kind": "StorageClass", "metadata": {"name": "a"}}
     named |= {"provisioner": provisioner, "volumeBindingMode": "WaitForFirstConsumer"}
@@ -160,4 +160,4 @@ def test_fix_keeps_pods_that_share_a_volume_on_one_node() -> None:
 def test_rollout_with_a_single_node_volume_is_always_simulated() -> None:
     report = simulate_all(cluster(*NODES, OTHER, _disk(), _web(SURGE)), choice(), options())
 
-    assert [rollout.outcome for rollout in report.rollouts] == [RolloutOutcome.DEADLOCK]
+    assert [rollout.outcome for rollout in report.rollouts] == [ChangeOutcome.STUCK]

@@ -5,7 +5,7 @@ from hypothesis import assume, given
 from kschedx.answers.rollouts.upgrade import simulate_upgrade
 from kschedx.changes.scenarios.rollout.capacity_proof import CapacityProof
 from kschedx.changes.scenarios.rollout.new_pods import extra_pods
-from kschedx.changes.scenarios.rollout.report import RolloutOutcome
+from kschedx.changes.verdicts.risk import ChangeOutcome
 from kschedx.model.cluster.workloads.revisions import with_restart
 from kschedx.model.snapshot.snapshot import Snapshot
 from tests.builders import control_plane
@@ -32,7 +32,7 @@ def _proved(snapshot: Snapshot, name: str = "web") -> bool:
     return room_to_spare.proves_completion(workload(snapshot, name))
 
 
-def _outcome(snapshot: Snapshot, name: str = "web") -> RolloutOutcome:
+def _outcome(snapshot: Snapshot, name: str = "web") -> ChangeOutcome:
     steps = [with_restart(workload(snapshot, name))]
     return simulate_upgrade(snapshot, steps, choice(), options()).outcome
 
@@ -42,7 +42,7 @@ def _outcome(snapshot: Snapshot, name: str = "web") -> RolloutOutcome:
 def test_proved_rollout_completes_in_every_order(snapshot: Snapshot) -> None:
     assume(_proved(snapshot))
 
-    assert _outcome(snapshot) is RolloutOutcome.COMPLETES
+    assert _outcome(snapshot) is ChangeOutcome.COMPLETES
 
 
 @conditional_law(examples=60)
@@ -50,7 +50,7 @@ def test_proved_rollout_completes_in_every_order(snapshot: Snapshot) -> None:
 def test_proved_rollout_completes_with_any_new_pod(snapshot: Snapshot) -> None:
     assume(_proved(snapshot, "db"))
 
-    assert _outcome(snapshot, "db") is RolloutOutcome.COMPLETES
+    assert _outcome(snapshot, "db") is ChangeOutcome.COMPLETES
 
 
 TWO = (node("n1"), node("n2"))
@@ -120,7 +120,7 @@ def test_rollout_is_not_proved_if_a_pending_pod_could_repel_the_replacement() ->
     )
 
     assert not _proved(snapshot)
-    assert _outcome(snapshot) is RolloutOutcome.DEADLOCK
+    assert _outcome(snapshot) is ChangeOutcome.STUCK
 
 
 def test_rollout_is_not_proved_if_a_pod_evicted_elsewhere_could_take_the_capacity() -> None:
@@ -135,4 +135,4 @@ def test_rollout_is_not_proved_if_a_pod_evicted_elsewhere_could_take_the_capacit
     )
 
     assert not _proved(snapshot)
-    assert _outcome(snapshot) is RolloutOutcome.DEADLOCK
+    assert _outcome(snapshot) is ChangeOutcome.STUCK

@@ -353,7 +353,7 @@ def test_waiting_hook_does_not_hide_a_deadlock():
     held = cluster(NODES, hooked(clone_set(*THREE), "preDelete", "PreparingDelete"))
     report = upgrade(held, "web", requests=[("", {"cpu": "5"})])
 
-    assert (report.outcome, deleted(report.worst)) == ("deadlock", ["web-x0k7q"])
+    assert (report.outcome, deleted(report.worst)) == ("stuck", ["web-x0k7q"])
     assert any("although web-x0k7q is waiting for preDelete" in w for w in warning_lines(report))
 
 

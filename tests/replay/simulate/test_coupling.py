@@ -11,7 +11,7 @@ from hypothesis import strategies as st
 
 from kschedx.answers.rollouts.upgrade import simulate_upgrade
 from kschedx.changes.scenarios.rollout.capacity_proof import CapacityProof
-from kschedx.changes.scenarios.rollout.report import RolloutOutcome
+from kschedx.changes.verdicts.risk import ChangeOutcome
 from kschedx.model.api.release import Release
 from kschedx.model.cluster.workloads.revisions import with_restart
 from kschedx.model.snapshot.snapshot import Snapshot
@@ -238,4 +238,4 @@ def test_proved_rollout_completes_beside_pending_pods_with_affinity(
 
     report = simulate_upgrade(snapshot, [with_restart(web)], choice(), options())
 
-    assert report.outcome is RolloutOutcome.COMPLETES
+    assert report.outcome is ChangeOutcome.COMPLETES

@@ -3,7 +3,8 @@
 from kschedx.answers.rollouts.upgrade import simulate_upgrade
 from kschedx.changes.scenarios.rollout.change import with_replicas, with_requests
 from kschedx.changes.scenarios.rollout.description import describe
-from kschedx.changes.scenarios.rollout.report import RolloutOutcome, RolloutRun
+from kschedx.changes.scenarios.rollout.report import RolloutRun
+from kschedx.changes.verdicts.risk import ChangeOutcome
 from kschedx.model.cluster.workloads.revisions import with_restart
 from tests.replay.simulate.clusters import (
     choice,
@@ -31,7 +32,7 @@ def test_an_earlier_eviction_is_in_the_timeline_but_not_caused_by_the_rollout() 
 
     run = describe(rolled(snapshot, with_replicas(workload(snapshot, "web"), 0)))
 
-    assert (run.outcome, run.evicted) == (RolloutOutcome.COMPLETES, ())
+    assert (run.outcome, run.evicted) == (ChangeOutcome.COMPLETES, ())
     assert _told(run)[0] == "urgent evicts low on n1"
 
 
@@ -42,7 +43,7 @@ def test_a_rollout_ends_with_the_last_event_of_its_own_pods() -> None:
 
     run = describe(rolled(snapshot, workload(snapshot, "web")))
 
-    assert (run.outcome, run.seconds) == (RolloutOutcome.COMPLETES, 0)
+    assert (run.outcome, run.seconds) == (ChangeOutcome.COMPLETES, 0)
 
 
 def test_pod_too_large_for_all_nodes_is_not_blocked_by_other_pods() -> None:

@@ -10,7 +10,7 @@ from hypothesis import assume, given
 from kschedx.answers.rollouts.upgrade import simulate_upgrade
 from kschedx.changes.scenarios.rollout.change import with_requests
 from kschedx.changes.scenarios.rollout.new_pods import MAX_SIMULATED_CASES, extra_pods
-from kschedx.changes.scenarios.rollout.report import RolloutOutcome
+from kschedx.changes.verdicts.risk import ChangeOutcome
 from kschedx.model.api.pod import Pod
 from kschedx.model.cluster.workloads.revisions import with_restart
 from kschedx.model.snapshot.snapshot import Snapshot
@@ -106,13 +106,13 @@ def test_new_pods_are_ordered_by_highest_priority() -> None:
 def test_new_pod_that_takes_the_freed_capacity_puts_the_rollout_at_risk() -> None:
     report = _report(cluster(*CROWDED, FULL))
 
-    assert report.outcome is RolloutOutcome.AT_RISK
+    assert report.outcome is ChangeOutcome.AT_RISK
     assert report.new_pod is not None
     assert report.new_pod.condition("default") == (
         "if Deployment web gets one more pod when db-1 stops"
     )
     assert report.best is not None
-    assert report.best.outcome is RolloutOutcome.COMPLETES
+    assert report.best.outcome is ChangeOutcome.COMPLETES
     assert [competitor.pod for competitor in report.worst.thieves] == ["default/web-new"]
 
 
@@ -121,7 +121,7 @@ def test_a_new_pod_does_no_harm_if_the_replacement_fits_next_to_it() -> None:
     smaller = with_requests(workload(snapshot, "db"), "c", {"cpu": "2"})
     report = simulate_upgrade(snapshot, [smaller], choice(), options(with_fixes=False))
 
-    assert report.outcome is RolloutOutcome.COMPLETES
+    assert report.outcome is ChangeOutcome.COMPLETES
     assert report.new_pods is not None
     assert (report.new_pods.workloads, report.new_pods.complete) == (1, True)
 
@@ -131,7 +131,7 @@ def test_a_new_pod_does_no_harm_if_the_replacement_preempts_it() -> None:
     snapshot = cluster(*CROWDED[:2], stateful_set("db", "3", "n1", "n2", **high), CROWDED[3], FULL)
     report = _report(snapshot)
 
-    assert report.outcome is RolloutOutcome.COMPLETES
+    assert report.outcome is ChangeOutcome.COMPLETES
     assert report.new_pods is not None
     assert report.new_pods.runs > 0
 
@@ -139,16 +139,16 @@ def test_a_new_pod_does_no_harm_if_the_replacement_preempts_it() -> None:
 def test_no_new_pods_are_simulated_if_the_rollout_stops_anyway() -> None:
     report = _report(cluster(*CROWDED, FULL, pod("hungry", "3")))
 
-    assert report.outcome is RolloutOutcome.DEADLOCK
+    assert report.outcome is ChangeOutcome.STUCK
     assert report.new_pods is None
 
 
 def test_no_new_pods_are_simulated_on_request_or_in_the_best_order() -> None:
     snapshot = cluster(*CROWDED, FULL)
 
-    assert _report(snapshot, tests_arriving_pods=False).outcome is RolloutOutcome.COMPLETES
-    assert _report(snapshot, event_order="best").outcome is RolloutOutcome.COMPLETES
-    assert _report(snapshot, event_order="worst").outcome is RolloutOutcome.AT_RISK
+    assert _report(snapshot, tests_arriving_pods=False).outcome is ChangeOutcome.COMPLETES
+    assert _report(snapshot, event_order="best").outcome is ChangeOutcome.COMPLETES
+    assert _report(snapshot, event_order="worst").outcome is ChangeOutcome.AT_RISK
 
 
 def test_the_report_shows_that_the_limit_was_reached() -> None:
@@ -187,7 +187,7 @@ def test_a_new_pod_may_wait_for_room_that_a_later_step_frees() -> None:
     others = deployment("web", "1500m", "n0"), deployment("api", "1", "n0")
     report = _report(cluster(*nodes, deployment("db", "1", "n0", "n1", "n2"), *others))
 
-    assert report.outcome is RolloutOutcome.AT_RISK
+    assert report.outcome is ChangeOutcome.AT_RISK
     assert report.new_pod is not None
     assert report.new_pod.pod == "default/web-new"
 
@@ -196,9 +196,9 @@ def test_fixes_are_tested_with_the_new_pod() -> None:
     report = _report(cluster(*CROWDED, FULL), with_fixes=True)
 
     assert [(each.policy, each.outcome) for each in report.policies] == [
-        ("today", RolloutOutcome.AT_RISK),
-        ("hold", RolloutOutcome.AT_RISK),
-        ("reserve", RolloutOutcome.COMPLETES),
+        ("today", ChangeOutcome.AT_RISK),
+        ("hold", ChangeOutcome.AT_RISK),
+        ("reserve", ChangeOutcome.COMPLETES),
     ]
     assert {"hold-new-pods", "raise-priority"} <= {fix.edits[0].code for fix in report.fixes}
 
@@ -210,7 +210,7 @@ def test_fixes_are_tested_with_the_new_pod() -> None:
 @given(crowded())
 def test_no_new_pod_stops_a_rollout_that_is_reported_to_complete(snapshot: Snapshot) -> None:
     report = _report(snapshot)
-    assume(report.outcome is RolloutOutcome.COMPLETES)
+    assume(report.outcome is ChangeOutcome.COMPLETES)
     assume(report.new_pods is not None and report.new_pods.complete)
     undisturbed = rolled(snapshot, name="db")
     stopped = [event for event in undisturbed.events if event.code == "stopped"]

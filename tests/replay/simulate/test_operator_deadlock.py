@@ -23,7 +23,7 @@ def check(case):
     assert alone.controller_basis == case.basis
 
     report = upgrade(cluster(nodes, case.objects, deployment("batch", "3", "")), case.target)
-    assert (report.outcome, report.worst.stuck) == ("deadlock", (f"default/{case.order[0]}",))
+    assert (report.outcome, report.worst.stuck) == ("stuck", (f"default/{case.order[0]}",))
     assert [competitor.pod for competitor in report.worst.thieves] == ["default/batch-old-0"]
     assert [fix.codes for fix in report.fixes] == [
         ("raise-priority",),

@@ -231,7 +231,7 @@ def test_list_does_not_assume_that_a_red_cluster_stays_healthy(states, health, o
 def test_bad_health_does_not_hide_a_deadlock():
     snapshot = cluster(search(masters("nnn"), 1, "yellow"))
     report = upgrade(snapshot, "x", requests=[("", {"cpu": "100"})])
-    assert report.outcome == "deadlock"
+    assert report.outcome == "stuck"
     assert any("the application recovers from yellow health" in w for w in warning_lines(report))
 
 
@@ -341,7 +341,7 @@ def test_strimzi_replaces_outdated_pods_whose_container_waits(reason, ready, ord
 
 def test_strimzi_touches_no_pod_after_a_stuck_new_one():
     report = upgrade(cluster(BIG, strimzi("x", "100", *[""] * 5)), "kafka/x")
-    assert (report.outcome, node_ids(report.worst)) == ("deadlock", [4])
+    assert (report.outcome, node_ids(report.worst)) == ("stuck", [4])
 
 
 def kafka(**annotations):
@@ -402,14 +402,14 @@ def test_init_container_of_cloudnative_pg_shrinks_with_the_database():
 )
 def test_rollback_replaces_the_pending_pod_only_with_some_operators(pods, picks_up):
     report = upgrade(cluster(BIG, pods("x", "1", *THREE)), "x", requests=[("", {"cpu": "100"})])
-    assert (report.outcome, report.worst.undo.helps) == ("deadlock", picks_up)
+    assert (report.outcome, report.worst.undo.helps) == ("stuck", picks_up)
 
 
 def test_cloudnative_pg_waits_for_a_pod_that_runs_and_is_not_ready():
     pods = cloudnative_pg("x", "1", *THREE)
     not_ready(pods[1])
     report = upgrade(cluster(BIG, pods), "cluster/x")
-    assert (report.outcome, deleted(report.worst)) == ("deadlock", [])
+    assert (report.outcome, deleted(report.worst)) == ("stuck", [])
     assert report.fixes[0].codes == ("recreate-pods",)
 
 

@@ -4,7 +4,7 @@ from typing import Any
 
 from kschedx.answers.rollouts.upgrade import simulate_upgrade
 from kschedx.base import work
-from kschedx.changes.scenarios.rollout.report import RolloutOutcome
+from kschedx.changes.verdicts.risk import ChangeOutcome
 from kschedx.model.cluster.workloads.revisions import with_restart
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.output.reports.upgrade import RolloutReport
@@ -33,7 +33,7 @@ def _report(snapshot: Snapshot, order: str = "both") -> RolloutReport:
 def test_a_waiting_pod_of_equal_priority_wins_whether_the_scheduler_is_idle_or_busy() -> None:
     report = _report(cluster(*TWO, stateful_set("web", "3", "n1", "n2"), HUNGRY))
 
-    assert report.outcome is RolloutOutcome.DEADLOCK
+    assert report.outcome is ChangeOutcome.STUCK
     assert report.search.complete
 
 
@@ -43,12 +43,12 @@ def test_a_priority_without_preemption_helps_only_if_the_scheduler_is_busy() -> 
 
     report = _report(snapshot)
 
-    assert report.outcome is RolloutOutcome.AT_RISK
-    assert report.worst.outcome is RolloutOutcome.DEADLOCK
+    assert report.outcome is ChangeOutcome.AT_RISK
+    assert report.worst.outcome is ChangeOutcome.STUCK
     assert report.best is not None
-    assert report.best.outcome is RolloutOutcome.COMPLETES
-    assert _report(snapshot, "worst").outcome is RolloutOutcome.DEADLOCK
-    assert _report(snapshot, "best").outcome is RolloutOutcome.COMPLETES
+    assert report.best.outcome is ChangeOutcome.COMPLETES
+    assert _report(snapshot, "worst").outcome is ChangeOutcome.STUCK
+    assert _report(snapshot, "best").outcome is ChangeOutcome.COMPLETES
 
 
 def test_without_choices_there_is_only_one_order() -> None:
@@ -73,7 +73,7 @@ def test_a_large_rollout_is_no_deadlock_before_the_best_order_was_tried(monkeypa
 
     report = _report(cluster(*TWO, stateful_set("web", "3", "n1", "n2", **never), HUNGRY))
 
-    assert (report.outcome, report.search.runs) == (RolloutOutcome.AT_RISK, 2)
+    assert (report.outcome, report.search.runs) == (ChangeOutcome.AT_RISK, 2)
 
 
 def test_long_rollout_among_few_nodes_gets_all_its_orders(monkeypatch) -> None:
@@ -97,7 +97,7 @@ def test_a_run_that_never_settles_is_not_checked() -> None:
 
     report = _report(cluster(*nodes, stateful_set("web", "1", "n0", "n1", affinity=apart), above))
 
-    assert report.outcome is RolloutOutcome.NOT_CHECKED
+    assert report.outcome is ChangeOutcome.NOT_CHECKED
     assert report.worst.reason == "the simulation never settles: the same events repeat"
     assert len(report.worst.timeline) < 200
 
@@ -119,7 +119,7 @@ def test_equal_waiting_pods_are_tried_in_different_orders() -> None:
     report = _report(snapshot)
 
     assert report.search.runs > 1
-    assert report.outcome is RolloutOutcome.DEADLOCK
+    assert report.outcome is ChangeOutcome.STUCK
 
 
 def test_waiting_pods_of_a_stateful_set_are_tried_in_different_orders() -> None:

@@ -8,7 +8,7 @@ from kschedx.base.record import replace
 from kschedx.changes.scenarios.rollout.change import with_replicas, with_requests
 from kschedx.changes.scenarios.rollout.description import describe
 from kschedx.changes.scenarios.rollout.policies import Hold, Reserve
-from kschedx.changes.scenarios.rollout.report import RolloutOutcome
+from kschedx.changes.verdicts.risk import ChangeOutcome
 from kschedx.model.api.pod import Pod
 from kschedx.model.cluster.clock import Timing
 from kschedx.model.cluster.workloads.revisions import with_restart
@@ -116,7 +116,7 @@ def test_a_higher_priority_helps_once_the_new_pod_exists() -> None:
     )
     run = describe(rolled(snapshot))
 
-    assert run.outcome is RolloutOutcome.COMPLETES
+    assert run.outcome is ChangeOutcome.COMPLETES
     assert run.evicted == ("default/hungry",)
 
 
@@ -344,7 +344,7 @@ def test_with_a_partition_at_most_the_pods_above_it_are_at_risk(partition: int) 
     run = describe(rolled(snapshot))
 
     assert (run.outcome, run.updated) == (
-        (RolloutOutcome.COMPLETES, 2) if partition == 0 else (RolloutOutcome.HELD, 1)
+        (ChangeOutcome.COMPLETES, 2) if partition == 0 else (ChangeOutcome.HELD, 1)
     )
 
 

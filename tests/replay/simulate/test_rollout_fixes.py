@@ -55,7 +55,7 @@ def test_only_the_quota_is_raised_for_a_workload_whose_pods_it_forbids() -> None
 def test_preemption_that_cannot_help_is_no_warning() -> None:
     report = restart_report(cluster(*TWO_NODES, deployment("web", "3", "n1", "n2")))
 
-    assert (report.outcome, warning_lines(report)) == ("deadlock", [])
+    assert (report.outcome, warning_lines(report)) == ("stuck", [])
     assert any(row.label == "Preemption" for row in report.rows)
 
 

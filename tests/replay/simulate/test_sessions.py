@@ -4,7 +4,7 @@ from typing import Any
 
 from kschedx.answers.question.setup import Setup, set_up
 from kschedx.answers.rollouts.upgrade import simulate_upgrade
-from kschedx.changes.scenarios.rollout.report import RolloutOutcome
+from kschedx.changes.verdicts.risk import ChangeOutcome
 from kschedx.model.cluster.workloads.revisions import with_restart
 from kschedx.output.reports.upgrade import RolloutReport
 from kschedx.replay.schedulers.volcano.configuration import parse_text
@@ -58,7 +58,7 @@ def report(*parts: Any, setup: Setup | None = None) -> RolloutReport:
 def test_volcano_places_the_pods_of_its_workloads() -> None:
     found = report(node("a"), node("b"), deployment("web", "1", "a", "b", **VOLCANO))
 
-    assert found.outcome is RolloutOutcome.COMPLETES
+    assert found.outcome is ChangeOutcome.COMPLETES
     assert found.scheduler == "Volcano 1.15"
     assert "Volcano 1.15 decides once a second, after kube-scheduler, and takes the first of " in (
         "\n".join(found.assumptions)
@@ -68,7 +68,7 @@ def test_volcano_places_the_pods_of_its_workloads() -> None:
 def test_rollout_under_volcano_deadlocks_without_free_capacity() -> None:
     found = report(node("a", "3"), deployment("web", "1600m", "a", **VOLCANO))
 
-    assert found.outcome is RolloutOutcome.DEADLOCK
+    assert found.outcome is ChangeOutcome.STUCK
     assert found.worst.reason.endswith("0 of 1 node: 1 insufficient cpu")
     assert found.policies == ()
 
@@ -76,14 +76,14 @@ def test_rollout_under_volcano_deadlocks_without_free_capacity() -> None:
 def test_waiting_gang_may_take_the_capacity_before_the_replacement_exists() -> None:
     found = report(node("a", "2"), stateful_set("web", "2", "a", **VOLCANO), gang("train", "2"))
 
-    assert found.outcome is RolloutOutcome.AT_RISK
+    assert found.outcome is ChangeOutcome.AT_RISK
     assert [competitor.pod for competitor in found.worst.thieves] == ["default/train"]
 
 
 def test_rollout_under_kube_scheduler_names_pending_volcano_pods_without_simulating_them() -> None:
     found = report(node("a", "2"), stateful_set("web", "2", "a"), gang("train", "2"))
 
-    assert found.outcome is RolloutOutcome.COMPLETES
+    assert found.outcome is ChangeOutcome.COMPLETES
     assert (
         "default/train waits for Volcano 1.15 and takes none of the freed room" in found.assumptions
     )
@@ -108,4 +108,4 @@ def test_simulation_ends_if_replacements_evict_each_other_forever() -> None:
         node("a", "5"), node("b", "5"), web, gang("g0", "3"), gang("g1", "1"), setup=setup
     )
 
-    assert found.outcome is RolloutOutcome.DEADLOCK
+    assert found.outcome is ChangeOutcome.STUCK

@@ -179,16 +179,16 @@ def test_deployment_does_not_wait_for_a_replaced_pod_on_a_dead_node() -> None:
 def test_other_rollouts_wait_for_a_pod_on_a_dead_node(web: list[Raw]) -> None:
     terminating(web[-1])
 
-    assert upgrade(now(NODES[:2], not_ready_node("n3", "Unknown"), web)).outcome == "deadlock"
+    assert upgrade(now(NODES[:2], not_ready_node("n3", "Unknown"), web)).outcome == "stuck"
 
 
 @pytest.mark.parametrize(
     ("status", "message", "host_network", "outcome"),
     [
         ("False", NO_NETWORK, True, "completes"),
-        ("False", NO_NETWORK, False, "deadlock"),
-        ("False", "container runtime is down", True, "deadlock"),
-        ("Unknown", "", True, "deadlock"),
+        ("False", NO_NETWORK, False, "stuck"),
+        ("False", "container runtime is down", True, "stuck"),
+        ("Unknown", "", True, "stuck"),
     ],
 )
 def test_kubelet_of_a_node_that_is_not_ready_does_what_it_can(
@@ -235,7 +235,7 @@ def test_budget_may_be_met_once_a_dead_node_loses_its_pod(
 
 @pytest.mark.parametrize(
     ("status", "message", "outcome"),
-    [("False", NO_NETWORK, "not-checked"), ("Unknown", "", "deadlock")],
+    [("False", NO_NETWORK, "not-checked"), ("Unknown", "", "stuck")],
 )
 def test_stateful_set_goes_on_after_a_taint_evicts_its_pod_only_if_the_kubelet_lives(
     status: str, message: str, outcome: str
@@ -319,7 +319,7 @@ def test_stuck_rollout_is_judged_with_the_rollback_that_is_possible_now(crashes:
 
     report = upgrade(now(NODES, web))
 
-    assert (report.outcome, report.change) == ("deadlock", ())
+    assert (report.outcome, report.change) == ("stuck", ())
     assert report.worst.undo is not None
     assert report.worst.undo.helps
     commands = [command for fix in report.fixes[:3] for command in fix.commands]
@@ -351,7 +351,7 @@ def actor(name: str, *, crashes: bool) -> list[Raw]:
     return items
 
 
-@pytest.mark.parametrize(("crashes", "outcome"), [(False, "completes"), (True, "deadlock")])
+@pytest.mark.parametrize(("crashes", "outcome"), [(False, "completes"), (True, "stuck")])
 def test_broken_provisioner_creates_no_volume(crashes: bool, outcome: str) -> None:
     storage_class = {
         "apiVersion": "storage.k8s.io/v1",
@@ -401,7 +401,7 @@ def test_broken_autoscaler_adds_no_node(crashes: bool) -> None:
 
     report, drained = upgrade(snapshot), drain(snapshot, "n2")
 
-    assert report.outcome == ("deadlock" if crashes else "completes")
+    assert report.outcome == ("stuck" if crashes else "completes")
     assert bool(drained.worst.workloads_losing_pods) is crashes
     assert ("crashing" in text(report), "crashing" in text(drained)) == (crashes, crashes)
 
@@ -413,5 +413,5 @@ def test_quota_counts_the_replica_sets_that_a_dump_lacks() -> None:
 
     report = upgrade(now(NODES, deployment("web", "1", "n1"), quota))
 
-    assert report.outcome == "deadlock"
+    assert report.outcome == "stuck"
     assert [fix.codes for fix in report.fixes[:1]] == [("raise-quota",)]

@@ -24,10 +24,9 @@ from kschedx.changes.scenarios.missing_pods import (
     why_pods_are_missing,
     why_undecided,
 )
-from kschedx.changes.scenarios.rollout.report import RolloutOutcome
 from kschedx.changes.verdicts.assessment import Assessment
 from kschedx.changes.verdicts.origin import RiskOrigin
-from kschedx.changes.verdicts.risk import Risk, RiskCode, RiskTopic, certainty_verb
+from kschedx.changes.verdicts.risk import ChangeOutcome, Risk, RiskCode, RiskTopic, certainty_verb
 from kschedx.changes.verdicts.risk_subject import Aspect, RiskSubject
 from kschedx.input.redact.pseudonyms import split_image
 from kschedx.model.api.core import Namespace
@@ -104,7 +103,7 @@ def _effects_to_judge(change: ChangeResult) -> Iterator[Effect]:
     unchecked_rollouts = {
         rollout.worst_run.owner
         for rollout in change.rollouts
-        if rollout.outcome is RolloutOutcome.NOT_CHECKED
+        if rollout.outcome is ChangeOutcome.NOT_CHECKED
     }
     # In a drain, these workloads lose pods only if the new pods stay unready like old ones.
     drain = change.drain

@@ -23,11 +23,11 @@ from kschedx.changes.scenarios.drain.blocked_pods import blocked_summary
 from kschedx.changes.scenarios.drain.description import describe_drain
 from kschedx.changes.scenarios.drain.kubectl import DrainOptions
 from kschedx.changes.scenarios.drain.maintenance import Maintenance
-from kschedx.changes.scenarios.drain.report import BlockedPod, DrainOutcome, DrainRun
+from kschedx.changes.scenarios.drain.report import BlockedPod, DrainRun
 from kschedx.changes.scenarios.drain.variants import may_all_budgets_be_lifted
 from kschedx.changes.scenarios.summary import Summary
 from kschedx.changes.verdicts.origin import RiskOrigin, SuspectField
-from kschedx.changes.verdicts.risk import Doubt, Issue, Risk, RiskCode, RiskTopic
+from kschedx.changes.verdicts.risk import ChangeOutcome, Doubt, Issue, Risk, RiskCode, RiskTopic
 from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.policy import PodDisruptionBudget
@@ -385,6 +385,6 @@ class _Drains:
                 self._plane, self._cluster(), (node,), _DRAIN_OPTIONS
             ).simulate()
             run = self._runs[node] = describe_drain(simulated)
-            if run.outcome is DrainOutcome.STUCK and not may_all_budgets_be_lifted(simulated):
+            if run.outcome is ChangeOutcome.STUCK and not may_all_budgets_be_lifted(simulated):
                 self.summaries[node] = blocked_summary(simulated, certain=True)
         return self._runs[node]

@@ -8,8 +8,7 @@ most of these risks are reported as uncertain.
 from collections.abc import Iterator
 
 from kschedx.changes.detection.result import ChangeResult
-from kschedx.changes.scenarios.drain.report import DrainOutcome
-from kschedx.changes.verdicts.risk import DRAIN, Risk, RiskCode
+from kschedx.changes.verdicts.risk import DRAIN, ChangeOutcome, Risk, RiskCode
 from kschedx.changes.verdicts.risk_subject import Aspect, RiskSubject
 from kschedx.model.cluster.clock import (
     CONTROLLER_SECONDS,
@@ -23,7 +22,7 @@ from kschedx.replay.simulate.controllers.job import seconds_to_new_deadline
 def detect(change: ChangeResult) -> Iterator[Risk]:
     """Yield a risk for each time limit that the change exceeds or may exceed."""
     # A node upgrade gives up on a drain after a time, and removes the node with its pods.
-    if change.drain and change.drain.outcome is DrainOutcome.BY_FORCE:
+    if change.drain and change.drain.outcome is ChangeOutcome.BY_FORCE:
         summary = change.drain_summary
         undrained = [node.node for node in change.drain.run_report.nodes if not node.drained]
         yield Risk(

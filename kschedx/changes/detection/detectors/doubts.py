@@ -23,7 +23,6 @@ from kschedx.changes.detection.failed_starts import (
 from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.detection.rollbacks import rollback_doubts
 from kschedx.changes.detection.unseen_refusals import unseen_refusal_doubts
-from kschedx.changes.scenarios.drain.report import DrainOutcome
 from kschedx.changes.scenarios.missing_pods import why_undecided
 from kschedx.changes.scenarios.summary import (
     ENDLESS_SUMMARY,
@@ -33,7 +32,7 @@ from kschedx.changes.scenarios.summary import (
 )
 from kschedx.changes.verdicts.doubt_subject import Uncertainty
 from kschedx.changes.verdicts.origin import ABOUT_MISSING_INPUT, RiskOrigin
-from kschedx.changes.verdicts.risk import Doubt, DoubtCode
+from kschedx.changes.verdicts.risk import ChangeOutcome, Doubt, DoubtCode
 from kschedx.model.api.policy import PodDisruptionBudget
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.cluster.startup.start_obstacles import StartObstacle
@@ -81,7 +80,7 @@ def detect(change: ChangeResult) -> Iterator[Doubt]:
 def _drain_and_rollout_doubts(change: ChangeResult) -> list[Doubt]:
     """Return why the outcome of the drain is not known, followed by the doubts of the rollouts."""
     rollout_doubts = [doubt for rollout in change.rollouts if (doubt := rollout.doubt)]
-    if change.drain and change.drain.outcome is DrainOutcome.NOT_CHECKED:
+    if change.drain and change.drain.outcome is ChangeOutcome.NOT_CHECKED:
         why = change.drain.summarizer(change.effects).explain_not_checked()
         return [why.as_doubt, *change.drain.worst_run.doubts, *rollout_doubts]
     return rollout_doubts

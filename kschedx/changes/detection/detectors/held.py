@@ -9,7 +9,6 @@ from collections.abc import Iterator
 from kschedx.base.record import replace
 from kschedx.base.words import format_count
 from kschedx.changes.detection.result import ChangeResult
-from kschedx.changes.scenarios.rollout.report import RolloutOutcome
 from kschedx.changes.verdicts.risk import ChangeOutcome, Risk, RiskCode
 
 
@@ -17,7 +16,7 @@ def detect(change: ChangeResult) -> Iterator[Risk]:
     """Yield a risk for each rollout that is held, and for each with the strategy OnDelete."""
     for rollout in change.rollouts:
         owner = rollout.worst_run.owner
-        if rollout.outcome is RolloutOutcome.HELD:
+        if rollout.outcome is ChangeOutcome.HELD:
             clause = (
                 f"{rollout.change_text} would be held after "
                 f"{rollout.run_report.updated} of {format_count(rollout.run_report.wanted, 'pod')}"
@@ -25,7 +24,7 @@ def detect(change: ChangeResult) -> Iterator[Risk]:
             summary = change.summaries[owner]
             risk = Risk(RiskCode.HELD, rollout.name, clause, summary.reason, change_part=owner)
             yield replace(risk, shared_cause=summary.cause)
-        elif rollout.outcome is RolloutOutcome.COMPLETES and rollout.needs_deletions:
+        elif rollout.outcome is ChangeOutcome.COMPLETES and rollout.needs_deletions:
             clause = (
                 f"{rollout.change_text} completes only if somebody deletes the old pods one by one"
             )

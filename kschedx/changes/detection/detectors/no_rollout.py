@@ -22,10 +22,9 @@ from kschedx.changes.detection.single_rollout import (
 from kschedx.changes.detection.suspects import STRATEGY
 from kschedx.changes.scenarios.pending_pod import pending_summary, with_autoscaler
 from kschedx.changes.scenarios.rollout.change import at_most_restarts
-from kschedx.changes.scenarios.rollout.report import RolloutOutcome
 from kschedx.changes.scenarios.summary import Summary
 from kschedx.changes.verdicts.origin import NEXT_ROLLOUT, RiskOrigin, SuspectField
-from kschedx.changes.verdicts.risk import Doubt, Issue, Risk, RiskCode, RiskTopic
+from kschedx.changes.verdicts.risk import ChangeOutcome, Doubt, Issue, Risk, RiskCode, RiskTopic
 from kschedx.diagnosis.autoscaling.simulated import (
     simulated_scale_up,
     why_scale_up_is_unknown,
@@ -176,7 +175,7 @@ def _check_next_rollout(
         isolated = assess_alone(
             rollout, change.detect, undo=is_apply and change.options.simulates_rollback
         )
-    if isolated and isolated.worst_rollout.outcome is RolloutOutcome.DEADLOCK and not was_stuck:
+    if isolated and isolated.worst_rollout.outcome is ChangeOutcome.STUCK and not was_stuck:
         topic = RiskTopic.NEVER_ROLLS
         headline = f"no later rollout of {name} could complete"
     else:

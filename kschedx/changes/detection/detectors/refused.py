@@ -14,7 +14,6 @@ from kschedx.changes.deploy.request import RefusedPodError, RefusedWriteError
 from kschedx.changes.detection import suspects
 from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.scenarios.drain.kubectl import NEEDED_OPTION
-from kschedx.changes.scenarios.drain.report import DrainOutcome
 from kschedx.changes.verdicts.origin import RiskOrigin
 from kschedx.changes.verdicts.risk import (
     DRAIN,
@@ -46,7 +45,7 @@ def _refused_drain(change: ChangeResult) -> Iterator[Risk]:
         return
     blocked_pod, _ = first_blocked
     if blocked_pod.block_reason in NEEDED_OPTION:
-        is_certain = drain.outcome is DrainOutcome.STUCK
+        is_certain = drain.outcome is ChangeOutcome.STUCK
         clause = f"{drain.change_text} {certainty_verb(is_certain=is_certain)} fail"
         nodes = drain.worst_run.maintenance.nodes
         subject = RiskSubject.of(Aspect.DRAIN, *nodes, blocked_pod.block_reason, is_certain)

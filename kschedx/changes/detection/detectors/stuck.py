@@ -12,12 +12,10 @@ from kschedx.changes.detection.detectors.policies import risk_of_refused_pods
 from kschedx.changes.detection.failed_starts import describe_start_obstacle, start_topic
 from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.scenarios.drain.kubectl import NEEDED_OPTION
-from kschedx.changes.scenarios.drain.report import DrainOutcome
 from kschedx.changes.scenarios.missing_pods import (
     why_pods_are_missing,
     why_undecided,
 )
-from kschedx.changes.scenarios.rollout.report import RolloutOutcome
 from kschedx.changes.verdicts.origin import NEXT_ROLLOUT, RiskOrigin
 from kschedx.changes.verdicts.risk import (
     DRAIN,
@@ -83,7 +81,7 @@ def _stuck_drain(change: ChangeResult) -> Iterator[Risk]:
     if blocked_pod.block_reason in NEEDED_OPTION:
         return  # kubectl asks for an option such as --force, which the detector `refused` reports
     summary = change.drain_summary
-    is_certain = drain.outcome is DrainOutcome.STUCK
+    is_certain = drain.outcome is ChangeOutcome.STUCK
     clause = f"{drain.change_text} {certainty_verb(is_certain=is_certain)} get stuck"
     cause = summary.cause
     if summary.is_conditional:  # the cause begins with "if", and so continues the clause
@@ -104,7 +102,7 @@ def _stuck_rollouts(change: ChangeResult) -> Iterator[Risk]:
         if not rollout.outcome.is_problem:
             continue
         owner = rollout.worst_run.owner
-        is_certain = rollout.outcome is RolloutOutcome.DEADLOCK
+        is_certain = rollout.outcome is ChangeOutcome.STUCK
         when = rollout.run_report.deadlock_suffix
         if rollout.blocking_new_pod:
             when = ", but only if a pod that does not exist yet arrives at the wrong moment"

@@ -29,9 +29,10 @@ from kschedx.changes.detection.single_rollout import (
 )
 from kschedx.changes.scenarios.rollout.analysis import RolloutAnalysis
 from kschedx.changes.scenarios.rollout.change import Action
-from kschedx.changes.scenarios.rollout.report import RolloutOutcome, RolloutRun
+from kschedx.changes.scenarios.rollout.report import RolloutRun
 from kschedx.changes.verdicts.origin import ABOUT_ROLLOUT, RiskOrigin
 from kschedx.changes.verdicts.risk import (
+    ChangeOutcome,
     Doubt,
     Issue,
     Obstacle,
@@ -100,7 +101,7 @@ class WrittenRollout(Record):
             origin = self.origin(f"the rollout of {name} would be held", "wait")
             outlook = f"{origin.outlook} Whether that happens is not checked."
             yield Doubt.of(replace(origin, outlook=outlook, facts=self.facts()))
-        elif self.analysis.outcome is RolloutOutcome.NOT_CHECKED:
+        elif self.analysis.outcome is ChangeOutcome.NOT_CHECKED:
             origin = self.origin(f"the rollout of {name} is not checked", ABOUT_ROLLOUT)
             why = Row(Label.WHY, self.analysis.shown_run_report.reason, is_detail=True)
             cause = self.analysis.doubt
@@ -126,7 +127,7 @@ class WrittenRollout(Record):
         )
         topic = (
             RiskTopic.DEADLOCK
-            if self.analysis.outcome is RolloutOutcome.DEADLOCK
+            if self.analysis.outcome is ChangeOutcome.STUCK
             else RiskTopic.MAY_STOP
         )
         run = self.analysis.worst_run
@@ -170,14 +171,14 @@ class WrittenRollout(Record):
             if not risk.origin:
                 yield attribute_to_object(risk, name, facts)
         # For a rollout that is not checked, `issues` has a doubt already.
-        if self.analysis.outcome is not RolloutOutcome.NOT_CHECKED:
+        if self.analysis.outcome is not ChangeOutcome.NOT_CHECKED:
             for doubt in assessment.all_doubts:
                 yield attribute_to_object(doubt, name)
 
 
 def deadlock_clause(name: ObjectName, result: ChangeResult) -> str:
     """Return how a rollout gets stuck, such as "the rollout of Deployment a/b may deadlock"."""
-    verb = certainty_verb(is_certain=result.worst_rollout.outcome is RolloutOutcome.DEADLOCK)
+    verb = certainty_verb(is_certain=result.worst_rollout.outcome is ChangeOutcome.STUCK)
     return f"the rollout of {name} {verb} deadlock{result.worst_rollout.run_report.deadlock_suffix}"
 
 
@@ -217,7 +218,7 @@ def simulate_unproved_rollouts(applied: SimulatedApply, *, undo: bool) -> Iterat
             new_pods=True,
         )
         result = assess(rollout)
-        completes_alone = not together and result.worst_rollout.outcome is RolloutOutcome.COMPLETES
+        completes_alone = not together and result.worst_rollout.outcome is ChangeOutcome.COMPLETES
         if completes_alone and target in uncertain and not applied.with_rollouts.all_run([target]):
             # One run of all rollouts shows that the others can take the room that this one needs.
             rollout = replace(rollout, other_workloads=tuple(workloads_of(uncertain)))
@@ -315,7 +316,7 @@ def _unstuck_in_manifest_order(
         return None  # a `Rollout` can apply only workloads, and would miss that pod
     result = assess_alone(_in_manifest_order(applied, rollout), find_issues)
     fits = (
-        result.worst_rollout.outcome is RolloutOutcome.COMPLETES
+        result.worst_rollout.outcome is ChangeOutcome.COMPLETES
         or result.worst_rollout.has_unsimulated_wait
     )
     # `displaced` are the pods of other workloads that ran before, and are Pending in the end.

@@ -17,9 +17,9 @@ from kschedx.changes.detection.new_pods.rollouts import deadlock_clause
 from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.detection.single_rollout import assess_alone
 from kschedx.changes.scenarios.rollout.change import rollables
-from kschedx.changes.scenarios.rollout.report import Competitor, RolloutOutcome
+from kschedx.changes.scenarios.rollout.report import Competitor
 from kschedx.changes.verdicts.origin import RiskOrigin
-from kschedx.changes.verdicts.risk import Risk, RiskTopic
+from kschedx.changes.verdicts.risk import ChangeOutcome, Risk, RiskTopic
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.cluster.workloads.ownership import Owner
 from kschedx.replay.simulate.rollout import Rollout
@@ -54,7 +54,7 @@ def _workloads_taking_room(
         target = applied.targets_by_pod.get(competitor.pod)
         if target is not None and target.shown_name != rolling:
             by_workload.setdefault(target.shown_name, []).append(competitor)
-    verb = "would" if result.worst_rollout.outcome is RolloutOutcome.DEADLOCK else "may"
+    verb = "would" if result.worst_rollout.outcome is ChangeOutcome.STUCK else "may"
     for name, competitors in by_workload.items():
         nodes = join_few_names(sorted({pod.node for pod in competitors}))
         pods = inflect(len(competitors), "its pod gets", f"{len(competitors)} of its pods each get")

@@ -16,7 +16,7 @@ from kschedx.changes.scenarios.drain.damage import end_state_beyond_blockers, lo
 from kschedx.changes.scenarios.drain.description import describe_drain
 from kschedx.changes.scenarios.drain.kubectl import UnevictedPod
 from kschedx.changes.scenarios.drain.maintenance import SimulatedMaintenance
-from kschedx.changes.scenarios.drain.report import DrainOutcome, DrainRun, DrainSummary
+from kschedx.changes.scenarios.drain.report import DrainRun, DrainSummary
 from kschedx.changes.scenarios.drain.summary import DrainSummarizer
 from kschedx.changes.scenarios.drain.variants import (
     Blockers,
@@ -27,6 +27,7 @@ from kschedx.changes.scenarios.drain.variants import (
 )
 from kschedx.changes.scenarios.drain.webhooks import eviction_webhooks
 from kschedx.changes.scenarios.summary import assumption_row
+from kschedx.changes.verdicts.risk import ChangeOutcome
 from kschedx.model.api.pod import Pod
 from kschedx.model.cluster.clock import format_rounded
 from kschedx.model.cluster.mutations.addition import describe_additions
@@ -71,27 +72,27 @@ class DrainAnalysis(Record, dict=True):
         return describe_drain(self.worst_run)
 
     @cached_property
-    def outcome(self) -> DrainOutcome:
+    def outcome(self) -> ChangeOutcome:
         """The outcome over all runs."""
         # The worst run fails and another succeeds. A run that has not `settled` proves nothing.
         if self.compared_runs.best_run is not None:
             return (
-                DrainOutcome.AT_RISK if self.worst_run.world.settled else DrainOutcome.NOT_CHECKED
+                ChangeOutcome.AT_RISK if self.worst_run.world.settled else ChangeOutcome.NOT_CHECKED
             )
-        if self.run_report.outcome is not DrainOutcome.COMPLETES:
+        if self.run_report.outcome is not ChangeOutcome.COMPLETES:
             return self.run_report.outcome
         # The drain completes in the simulation. But a loss may rest only on the assumption that new
         # pods stay not Ready, and a webhook that is not simulated may refuse an eviction.
         if self.worst_run.workloads_needing_recovery(
             self.run_report.workloads_losing_pods
         ) or eviction_webhooks(self.worst_run.world):
-            return DrainOutcome.NOT_CHECKED
-        return DrainOutcome.COMPLETES
+            return ChangeOutcome.NOT_CHECKED
+        return ChangeOutcome.COMPLETES
 
     @cached_property
     def blockers(self) -> Blockers | None:
         """Everything that stops the drain, also on later nodes; None if nothing does."""
-        if self.outcome is DrainOutcome.BY_FORCE:
+        if self.outcome is ChangeOutcome.BY_FORCE:
             # The upgrade has removed a node with its pods. Find out why those did not leave.
             unforced = without_force(self.worst_run)
             return find_blockers(unforced) if unforced.blocked_pods else None

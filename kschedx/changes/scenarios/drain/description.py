@@ -24,10 +24,10 @@ from kschedx.changes.scenarios.drain.report import (
     BudgetUse,
     DrainedNodeRun,
     DrainEvent,
-    DrainOutcome,
     DrainRun,
 )
 from kschedx.changes.scenarios.summary import victims_of
+from kschedx.changes.verdicts.risk import ChangeOutcome
 from kschedx.diagnosis.autoscaling.simulated import describe_not_checked
 from kschedx.model.api.policy import PodDisruptionBudget
 from kschedx.model.cluster.clock import Seconds
@@ -115,7 +115,7 @@ class _DrainRunBuilder:
             for node in simulated.node_drains
         )
         outcome = self._outcome()
-        end_state = self._end_state(completes=outcome is DrainOutcome.COMPLETES)
+        end_state = self._end_state(completes=outcome is ChangeOutcome.COMPLETES)
         # `EndState` describes a simulation for one workload. With an owner that does not exist, it
         # has only the harm to all others.
         no_workload = Owner("Node", "", "")
@@ -184,17 +184,17 @@ class _DrainRunBuilder:
                 _, claims = tied_node(self.world.store.pods[key], self.simulated)
                 yield from ((outcome.workload, claim) for claim in claims)
 
-    def _outcome(self) -> DrainOutcome:
+    def _outcome(self) -> ChangeOutcome:
         if not self.world.settled:
-            return DrainOutcome.NOT_CHECKED
+            return ChangeOutcome.NOT_CHECKED
         if self.simulated.stuck_node_name:
             may_not_be_stuck = self._unsimulated_waits() or self.simulated.may_have_no_blocker
-            return DrainOutcome.NOT_CHECKED if may_not_be_stuck else DrainOutcome.STUCK
+            return ChangeOutcome.NOT_CHECKED if may_not_be_stuck else ChangeOutcome.STUCK
         if self.world.not_checked or self.simulated.doubts:
-            return DrainOutcome.NOT_CHECKED
+            return ChangeOutcome.NOT_CHECKED
         # The upgrade has not stopped, so it has removed any undrained node by force.
         is_forced = any(not node.is_drained for node in self.simulated.node_drains)
-        return DrainOutcome.BY_FORCE if is_forced else DrainOutcome.COMPLETES
+        return ChangeOutcome.BY_FORCE if is_forced else ChangeOutcome.COMPLETES
 
     def _unsimulated_waits(self) -> tuple[str, ...]:
         """Return notes if the drain may be stuck only because some pods are not simulated.

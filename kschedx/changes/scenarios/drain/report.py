@@ -4,39 +4,16 @@ They answer "will this drain finish, and which workloads lose pods?". A `DrainRu
 one order of events.
 """
 
-from enum import StrEnum
 from typing import Self
 
 from kschedx.base.record import Record
 from kschedx.base.words import inflect, join_names
 from kschedx.changes.scenarios.summary import Summary
+from kschedx.changes.verdicts.risk import ChangeOutcome
 from kschedx.model.cluster.clock import Seconds
 from kschedx.replay.simulate.effect import BARE_POD
 from kschedx.replay.simulate.live_pod import LivePod
 from kschedx.replay.simulate.outcome import DrainEndState, Outcome, StopCode
-
-
-class DrainOutcome(StrEnum):
-    """The outcome of a drain or node upgrade. The values are listed from worst to best."""
-
-    STUCK = "stuck"
-    """A node cannot be drained."""
-    AT_RISK = "at-risk"
-    """A node may not be drained.
-
-    That depends on the order of events, the zone of a surge node, how long pods take to stop,
-    whether a pod comes back, or whether an operator lifts its budget.
-    """
-    NOT_CHECKED = "not-checked"
-    """The outcome depends on something that is missing from the snapshot or not modelled."""
-    BY_FORCE = "by-force"
-    """The upgrade completes only because nodes are removed while pods still run on them."""
-    COMPLETES = "completes"
-
-    @property
-    def is_problem(self) -> bool:
-        """Whether the outcome is a problem: the drain gets stuck, or may get stuck."""
-        return self in (DrainOutcome.STUCK, DrainOutcome.AT_RISK)
 
 
 class BlockedPod(Record):
@@ -127,7 +104,7 @@ class DrainEvent(Record):
 class DrainRun(Record):
     """The result of a drain or node upgrade in one order of events."""
 
-    outcome: DrainOutcome
+    outcome: ChangeOutcome
     end_state: DrainEndState
     preemption: Outcome
     """All preemptions that the drain causes, whichever workload preempts, as one `Outcome`."""

@@ -20,12 +20,13 @@ from kschedx.changes.scenarios.drain.blocked_pods import (
 from kschedx.changes.scenarios.drain.damage import long_grace_period_rows
 from kschedx.changes.scenarios.drain.kubectl import BlockReason
 from kschedx.changes.scenarios.drain.maintenance import SimulatedMaintenance
-from kschedx.changes.scenarios.drain.report import DrainOutcome, DrainRun, DrainSummary
+from kschedx.changes.scenarios.drain.report import DrainRun, DrainSummary
 from kschedx.changes.scenarios.drain.variants import Blockers
 from kschedx.changes.scenarios.drain.webhooks import eviction_webhooks, name_webhooks_and_pods
 from kschedx.changes.scenarios.missing_input import SAVE_ALL_PODS
 from kschedx.changes.scenarios.summary import ENDLESS_SUMMARY, preemption_rows, undecided_summary
 from kschedx.changes.verdicts.doubt_subject import Uncertainty
+from kschedx.changes.verdicts.risk import ChangeOutcome
 from kschedx.changes.verdicts.risk_subject import Aspect, RiskSubject
 from kschedx.model.cluster.clock import format_duration
 from kschedx.model.cluster.status.missing_facts import describe_unseen_pods
@@ -49,7 +50,7 @@ class DrainSummarizer(Record, dict=True):
     """The worst run."""
     run: DrainRun
     """The report that was made from `simulated`."""
-    outcome: DrainOutcome
+    outcome: ChangeOutcome
     """The outcome over all orders of events, which can differ from `run.outcome`."""
     end_state: DrainEndState
     """The harm that `run` does, plus the harm on later nodes if a stuck drain were unblocked."""
@@ -62,12 +63,12 @@ class DrainSummarizer(Record, dict=True):
         """Return the explanation of the outcome, followed by the rows on harm and doubts."""
         simulated = self.simulated
         run = self.run
-        if self.outcome is DrainOutcome.NOT_CHECKED:
+        if self.outcome is ChangeOutcome.NOT_CHECKED:
             summary = self.explain_not_checked()
         # `is_problem` means that the drain gets stuck, or may get stuck.
         elif self.blockers and self.outcome.is_problem:
             summary = self._explain_stuck_drain(self.blockers)
-        elif self.outcome is DrainOutcome.BY_FORCE:
+        elif self.outcome is ChangeOutcome.BY_FORCE:
             summary = self._explain_forced_upgrade()
         else:
             summary = DrainSummary(outlook=" ".join(self._describe_completion()))
@@ -120,7 +121,7 @@ class DrainSummarizer(Record, dict=True):
 
     def _explain_doubtful_completion(self) -> DrainSummary:
         """Explain a drain that completes in the simulation, but only under an assumption."""
-        if self.run.outcome is not DrainOutcome.COMPLETES:
+        if self.run.outcome is not ChangeOutcome.COMPLETES:
             # Objects that could stop the real drain, such as budgets, are missing from the input.
             outlook = f"Nothing else stops the {self._noun}."
             doubt = self.simulated.doubts[0]
@@ -178,7 +179,7 @@ class DrainSummarizer(Record, dict=True):
             ]
             summary = summary.with_rows(*option_rows)
         else:
-            summary = blocked_summary(stuck, certain=self.outcome is DrainOutcome.STUCK)
+            summary = blocked_summary(stuck, certain=self.outcome is ChangeOutcome.STUCK)
         outlook = [self._describe_ending()]
         # `run_without_budgets` is a run without the blocking budgets, if that succeeds.
         if blockers.run_without_budgets is not None:
@@ -369,7 +370,7 @@ class DrainSummarizer(Record, dict=True):
         if added := {event.node for event in world.events if event.code == "node-added"}:
             yield Row(Label.AUTOSCALER, f"adds {format_count(len(added), 'node')} for the new pods")
 
-        completes = self.run.outcome is DrainOutcome.COMPLETES
+        completes = self.run.outcome is ChangeOutcome.COMPLETES
         if completes and not self.outcome.is_problem:
             yield from side_effects.doubts_of_complete_drain(simulated, self.run)
             yield from long_grace_period_rows(simulated, self.run)

@@ -27,12 +27,7 @@ from kschedx.changes.scenarios.rollout.change import (
 )
 from kschedx.changes.scenarios.rollout.description import describe
 from kschedx.changes.scenarios.rollout.new_pods import extra_pods, search_blocking_pod
-from kschedx.changes.scenarios.rollout.report import (
-    ArrivalSearch,
-    NewPod,
-    RolloutOutcome,
-    RolloutRun,
-)
+from kschedx.changes.scenarios.rollout.report import ArrivalSearch, NewPod, RolloutRun
 from kschedx.changes.scenarios.rollout.summary import (
     RolloutSummarizer,
     event_counts,
@@ -41,7 +36,7 @@ from kschedx.changes.scenarios.rollout.summary import (
 )
 from kschedx.changes.scenarios.rollout.undo import simulate_undo
 from kschedx.changes.scenarios.summary import Summary, assumption_row
-from kschedx.changes.verdicts.risk import Doubt
+from kschedx.changes.verdicts.risk import ChangeOutcome, Doubt
 from kschedx.diagnosis.remark import ignored_fields_sentence
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.validation import InvalidField
@@ -202,7 +197,7 @@ class RolloutAnalysis(Record, dict=True):
         if self.refusal:
             return replace(
                 run,
-                outcome=RolloutOutcome.DEADLOCK,
+                outcome=ChangeOutcome.STUCK,
                 reason=self.refusal.message,
                 is_refused=True,
                 timeline=(),
@@ -211,7 +206,7 @@ class RolloutAnalysis(Record, dict=True):
         if plugins := self.scheduler.not_modelled(self.cluster.view(self.pod)):
             return replace(
                 run,
-                outcome=RolloutOutcome.NOT_CHECKED,
+                outcome=ChangeOutcome.NOT_CHECKED,
                 reason=f"not modelled: {', '.join(plugins)}",
                 not_checked=(*run.not_checked, *plugins),
                 unmodelled_plugins=tuple(plugins),
@@ -247,12 +242,12 @@ class RolloutAnalysis(Record, dict=True):
         )
 
     @property
-    def outcome(self) -> RolloutOutcome:
+    def outcome(self) -> ChangeOutcome:
         """The outcome over all runs. A change that the API server refuses counts as stuck."""
         if self.is_refused:
-            return RolloutOutcome.DEADLOCK
-        if self.shown_run_report.outcome is RolloutOutcome.DEADLOCK and self.differs_between_runs:
-            return RolloutOutcome.AT_RISK
+            return ChangeOutcome.STUCK
+        if self.shown_run_report.outcome is ChangeOutcome.STUCK and self.differs_between_runs:
+            return ChangeOutcome.AT_RISK
         return self.shown_run_report.outcome
 
     @property
@@ -264,7 +259,7 @@ class RolloutAnalysis(Record, dict=True):
     def has_unsimulated_wait(self) -> bool:
         """Whether the rollout waits for something that is not simulated, such as a hook."""
         return (
-            self.outcome is RolloutOutcome.HELD and self.worst_run.endless_outside_wait is not None
+            self.outcome is ChangeOutcome.HELD and self.worst_run.endless_outside_wait is not None
         )
 
     @property
@@ -292,12 +287,12 @@ class RolloutAnalysis(Record, dict=True):
     @property
     def why_without_pods(self) -> str:
         """A clause on the typo in a nodeSelector that leaves a DaemonSet without pods, if any."""
-        return why_without_pods(self.worst_run) if self.outcome is RolloutOutcome.COMPLETES else ""
+        return why_without_pods(self.worst_run) if self.outcome is ChangeOutcome.COMPLETES else ""
 
     @property
     def doubt(self) -> Doubt | None:
         """The reason why the outcome of the rollout is not known; None if it is known."""
-        is_unknown = self.outcome is RolloutOutcome.NOT_CHECKED
+        is_unknown = self.outcome is ChangeOutcome.NOT_CHECKED
         return (
             not_checked_summary(self.worst_run, self.shown_run_report).as_doubt
             if is_unknown

@@ -15,7 +15,7 @@ from kschedx.base.record import replace
 from kschedx.base.words import inflect, join_few_names, join_names
 from kschedx.changes.scenarios.pods import is_held_by_finalizer
 from kschedx.changes.scenarios.rollout.change import restarts
-from kschedx.changes.scenarios.rollout.report import RolloutOutcome
+from kschedx.changes.verdicts.risk import ChangeOutcome
 from kschedx.diagnosis.evidence import evidence_without_autoscaler
 from kschedx.model.api.workloads.rollable import Rollable, as_rollable
 from kschedx.model.cluster.clock import format_duration, grace_period
@@ -42,13 +42,13 @@ With more, the answer just states that it has assumed an order of the nodes.
 """
 
 
-def deciding_assumptions(simulated: SimulatedRollout, outcome: RolloutOutcome) -> Iterator[str]:
+def deciding_assumptions(simulated: SimulatedRollout, outcome: ChangeOutcome) -> Iterator[str]:
     """Yield the assumptions that could change the outcome, or keep a fix from working."""
     controller = simulated.controller
     # Beside a certain deadlock, the controller's assumptions only matter if the controller is
     # unknown, or waits for something that is not simulated.
     is_doubtful = controller.model_basis is Basis.ASSUMED or controller.outside_wait() is not None
-    if outcome is not RolloutOutcome.DEADLOCK or is_doubtful:
+    if outcome is not ChangeOutcome.STUCK or is_doubtful:
         yield from controller.stated_assumptions()
     if not outcome.is_problem:
         yield from controller.update_assumptions()

@@ -14,14 +14,9 @@ from kschedx.base.record import replace
 from kschedx.base.words import format_count, inflect, join_names
 from kschedx.changes.scenarios.missing_pods import too_little_room_clause
 from kschedx.changes.scenarios.pods import why_not_removed
-from kschedx.changes.scenarios.rollout.report import (
-    Competitor,
-    RolloutOutcome,
-    RolloutRun,
-    TimelineEntry,
-    Wait,
-)
+from kschedx.changes.scenarios.rollout.report import Competitor, RolloutRun, TimelineEntry, Wait
 from kschedx.changes.scenarios.summary import victims_of
+from kschedx.changes.verdicts.risk import ChangeOutcome
 from kschedx.diagnosis.autoscaling.simulated import describe_not_checked, why_no_new_node
 from kschedx.model.api.quantity import CPU, MEMORY, show_amount
 from kschedx.model.cluster.admission.quotas import QuotaRefusal
@@ -72,16 +67,16 @@ def describe(rollout: SimulatedRollout) -> RolloutRun:
     return _Description(rollout).run()
 
 
-def _classify_outcome(rollout: SimulatedRollout, end_state: Outcome) -> RolloutOutcome:
+def _classify_outcome(rollout: SimulatedRollout, end_state: Outcome) -> ChangeOutcome:
     if rollout.capacity_if_too_small is not None:
         # Not all pods were simulated, but even empty nodes would not hold them.
-        return RolloutOutcome.DEADLOCK
+        return ChangeOutcome.STUCK
     if rollout.world.not_checked or not rollout.world.settled or rollout.unsimulated_pods:
-        return RolloutOutcome.NOT_CHECKED
+        return ChangeOutcome.NOT_CHECKED
     if end_state.stop is None:
-        return RolloutOutcome.COMPLETES
+        return ChangeOutcome.COMPLETES
     # `hold_reason` is set if the rollout stops on purpose, such as at a partition.
-    return RolloutOutcome.HELD if rollout.hold_reason else RolloutOutcome.DEADLOCK
+    return ChangeOutcome.HELD if rollout.hold_reason else ChangeOutcome.STUCK
 
 
 def workload_outcome(rollout: SimulatedRollout, before: InitialState) -> Outcome:
@@ -170,7 +165,7 @@ class _Description:
         outcome = _classify_outcome(rollout, end_state)
         # A rollout that is not checked `may_not_finish` too, even if it completes in this run.
         is_stuck = outcome.may_not_finish and not rollout.complete
-        completes = outcome is RolloutOutcome.COMPLETES
+        completes = outcome is ChangeOutcome.COMPLETES
         # The duration of a complete rollout ends with the last event of the workload's own pods.
         timed_events = filter(self._is_of_workload, self.events) if completes else self.events
         notes = [self._deadline_note()]

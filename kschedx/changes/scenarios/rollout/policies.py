@@ -13,7 +13,8 @@ from typing import ClassVar
 from kschedx.base.record import replace
 from kschedx.changes.scenarios.rollout.analysis import RolloutAnalysis
 from kschedx.changes.scenarios.rollout.description import describe
-from kschedx.changes.scenarios.rollout.report import PolicyOutcome, RolloutOutcome
+from kschedx.changes.scenarios.rollout.report import PolicyOutcome
+from kschedx.changes.verdicts.risk import ChangeOutcome
 from kschedx.model.cluster.views.pod_view import PodView
 from kschedx.model.cluster.workloads.ownership import owner_of
 from kschedx.replay.simulate.controllers.statefulset import stateful_set_revisions
@@ -90,7 +91,7 @@ def compare_policies(analysis: RolloutAnalysis) -> tuple[PolicyOutcome, ...]:
             continue
         run = describe(_simulate_with_policy(analysis.worst_run, policy))
         # One stuck run cannot tell a deadlock from a risk, so the real outcome is kept.
-        is_stuck = run.outcome is RolloutOutcome.DEADLOCK
+        is_stuck = run.outcome is ChangeOutcome.STUCK
         policy_outcome = analysis.outcome if is_stuck else run.outcome
         results.append(PolicyOutcome(policy.name, policy_outcome, run.how_it_ends))
     return tuple(results)

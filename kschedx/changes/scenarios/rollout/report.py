@@ -5,40 +5,16 @@ They answer "will this rollout finish, and if not, what does it wait for?". The 
 """
 
 from collections.abc import Mapping
-from enum import StrEnum
 
 from kschedx.base.record import Record, field
 from kschedx.base.words import format_count, inflect, join_names
+from kschedx.changes.verdicts.risk import ChangeOutcome
 from kschedx.model.cluster.admission.pod_creation import CreationRefusal
 from kschedx.model.cluster.clock import Seconds
 from kschedx.model.cluster.wording.names import name_owner, relative_name
 from kschedx.model.cluster.workloads.ownership import Owner
 from kschedx.replay.simulate.controllers.facts import StrategyStep
 from kschedx.replay.simulate.outcome import Outcome
-
-
-class RolloutOutcome(StrEnum):
-    """The outcome of a rollout. The values are listed from worst to best."""
-
-    DEADLOCK = "deadlock"
-    """The rollout gets stuck in every order of events."""
-    AT_RISK = "at-risk"
-    """The rollout gets stuck in some orders of events, or if pods that are not Ready stay so."""
-    NOT_CHECKED = "not-checked"
-    """The outcome depends on something that is missing from the snapshot or not modelled."""
-    HELD = "held"
-    """A setting holds the rollout, such as a pause or a partition."""
-    COMPLETES = "completes"
-
-    @property
-    def is_problem(self) -> bool:
-        """Whether the outcome is a problem: the rollout gets stuck, or may get stuck."""
-        return self in (RolloutOutcome.DEADLOCK, RolloutOutcome.AT_RISK)
-
-    @property
-    def may_not_finish(self) -> bool:
-        """Whether the rollout gets stuck, may get stuck, or could not be checked."""
-        return self not in (RolloutOutcome.HELD, RolloutOutcome.COMPLETES)
 
 
 class TimelineEntry(Record):
@@ -128,7 +104,7 @@ class Undo(Record):
 class RolloutRun(Record):
     """The result of a rollout in one order of events."""
 
-    outcome: RolloutOutcome
+    outcome: ChangeOutcome
     end_state: Outcome
     """How far the workload gets, and what that costs other workloads."""
     old: int
@@ -256,7 +232,7 @@ class PolicyOutcome(Record):
     `hold` schedules the rollout's pods before all others. `reserve` keeps an old pod's capacity for
     its replacement.
     """
-    outcome: RolloutOutcome | None
+    outcome: ChangeOutcome | None
     """The rollout's outcome; None if the policy does not apply to this workload."""
     reason: str = ""
 

@@ -18,7 +18,7 @@ from kschedx.base.words import format_count, inflect, join_few_names
 from kschedx.changes.scenarios.margin import remaining_room_rows
 from kschedx.changes.scenarios.pods import name_pods
 from kschedx.changes.scenarios.rollout.deadlock import DeadlockCause
-from kschedx.changes.scenarios.rollout.report import NewPod, RolloutOutcome, RolloutRun
+from kschedx.changes.scenarios.rollout.report import NewPod, RolloutRun
 from kschedx.changes.scenarios.summary import (
     ENDLESS_SUMMARY,
     Summary,
@@ -26,6 +26,7 @@ from kschedx.changes.scenarios.summary import (
     undecided_summary,
 )
 from kschedx.changes.verdicts.doubt_subject import Uncertainty
+from kschedx.changes.verdicts.risk import ChangeOutcome
 from kschedx.model.api.pod import PodTemplate
 from kschedx.model.cluster.nodes.daemon_pods import describe_misspelled_selector
 from kschedx.model.cluster.wording.references import ObjectName
@@ -47,7 +48,7 @@ class RolloutSummarizer(Record, dict=True):
     """The worst run."""
     run: RolloutRun
     """The report that was made from `rollout`."""
-    outcome: RolloutOutcome
+    outcome: ChangeOutcome
     """The outcome over all orders of events, which can differ from `run.outcome`."""
     effects: tuple[Effect, ...]
     """What the whole change does to the Ready pods of each workload."""
@@ -61,7 +62,7 @@ class RolloutSummarizer(Record, dict=True):
         if self.run.is_refused:
             symptom = "the API server finds it invalid"
             return Summary(self.run.reason, outlook="No pod is replaced.", symptom=symptom)
-        if self.outcome is RolloutOutcome.NOT_CHECKED:
+        if self.outcome is ChangeOutcome.NOT_CHECKED:
             summary = not_checked_summary(self.rollout, self.run)
         elif self.run.is_partly_simulated:
             summary = Summary(self.run.reason, symptom="not all of its pods get a node")
@@ -74,7 +75,7 @@ class RolloutSummarizer(Record, dict=True):
                 serving = " ".join(self._describe_serving_pods())
                 outlook = " ".join(self._describe_rollback())
                 summary = replace(summary, serving_pods_text=serving, outlook=outlook)
-        elif self.outcome is RolloutOutcome.HELD:
+        elif self.outcome is ChangeOutcome.HELD:
             summary = self._explain_hold()
         else:
             summary = self._describe_completion().with_rows(*self._room_rows())
@@ -242,7 +243,7 @@ class RolloutSummarizer(Record, dict=True):
         if step is not None and step.name and step.peak_pods > self.run.wanted:
             text = f"needs room for {step.peak_pods} pods at its peak, instead of {self.run.wanted}"
             yield Row(Label.STRATEGY, text, is_detail=not self.outcome.is_problem)
-        if self.outcome is not RolloutOutcome.COMPLETES:
+        if self.outcome is not ChangeOutcome.COMPLETES:
             return
         if method := self.rollout.controller.describe_replacement():
             yield Row(Label.STRATEGY, method)
@@ -267,14 +268,14 @@ class RolloutSummarizer(Record, dict=True):
         """Yield rows on what the outcome depends on, or on what may follow once a hold ends."""
         rollout = self.rollout
         # If the risk is a hypothetical pod, or pods that may not recover, the cause says so.
-        if self.outcome is RolloutOutcome.AT_RISK and not (
+        if self.outcome is ChangeOutcome.AT_RISK and not (
             self.new_pod or rollout.pods_assumed_not_to_recover
         ):
             condition = (
                 "if the autoscaler is slow" if self.replicas_drop else "in another order of events"
             )
             yield Row(Label.UNSURE, f"depends on timing: {condition}, it is not stuck")
-        if self.outcome is RolloutOutcome.HELD:
+        if self.outcome is ChangeOutcome.HELD:
             # A held rollout may not have created any pod yet, so ask admission about the next one.
             control_plane = rollout.rollout.control_plane
             admission = Admission(rollout.world.snapshot, control_plane.server)

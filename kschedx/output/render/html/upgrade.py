@@ -9,13 +9,15 @@ from collections.abc import Sequence
 from typing import Final
 
 from kschedx.base.words import format_count
-from kschedx.changes.scenarios.rollout.report import PolicyOutcome, RolloutOutcome, RolloutRun
+from kschedx.changes.scenarios.rollout.report import PolicyOutcome, RolloutRun
+from kschedx.changes.verdicts.risk import ChangeOutcome
 from kschedx.model.cluster.clock import format_time
 from kschedx.output.render import tones
 from kschedx.output.render.html.lanes import LanePeriod, PeriodCollector, draw_lanes, event_table
 from kschedx.output.render.html.markup import Markup, tag
 from kschedx.output.render.html.page import bullets, page, paragraphs, section, table
 from kschedx.output.reports.cards.upgrade import rollout_card, rollout_list_card
+from kschedx.output.reports.outcome_words import RolloutOutcome
 from kschedx.output.reports.upgrade import RolloutList, RolloutReport
 
 
@@ -115,8 +117,9 @@ def _policy_section(policies: Sequence[PolicyOutcome]) -> Markup:
     return section(heading, table(heading, ["queue", "outcome", "why"], rows))
 
 
-def _outcome_cell(outcome: RolloutOutcome) -> Markup:
-    return tag("span", outcome.value, class_=tones.BY_ROLLOUT_OUTCOME[outcome])
+def _outcome_cell(outcome: ChangeOutcome) -> Markup:
+    word = RolloutOutcome.of(outcome)
+    return tag("span", word.value, class_=tones.BY_ROLLOUT_OUTCOME[word])
 
 
 def render_rollouts(report: RolloutList, source: str) -> str:

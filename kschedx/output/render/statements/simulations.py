@@ -29,6 +29,7 @@ from kschedx.output.reports.cards.fragile import workload_entry
 from kschedx.output.reports.cards.upgrade import rollout_card, rollout_list_card
 from kschedx.output.reports.cards.what_if import what_if_card
 from kschedx.output.reports.drain import DrainReport
+from kschedx.output.reports.outcome_words import DrainOutcome, RolloutOutcome, WhatIfOutcome
 from kschedx.output.reports.simulation import is_warning
 from kschedx.output.reports.upgrade import RolloutList, RolloutReport
 from kschedx.output.reports.what_if import NodeCaseList, WhatIfReport
@@ -45,7 +46,7 @@ def rollout_list_statements(report: RolloutList) -> Iterator[BriefStatement]:
     yield from effect_statements(report.effects, serious=True)
     for index, rollout in enumerate(report.rollouts):
         text = ": ".join(filter(None, (str(rollout.workload), rollout.message)))
-        yield BriefStatement(rollout.outcome, text, f"/rollouts/{index}")
+        yield BriefStatement(RolloutOutcome.of(rollout.outcome), text, f"/rollouts/{index}")
         yield from (row_statement("note", row, f"/rollouts/{index}/rows") for row in rollout.rows)
     yield from outlook_statements("note", card, "/rollouts")
     yield from _detail_warning_statements(card.rows)
@@ -55,7 +56,8 @@ def rollout_list_statements(report: RolloutList) -> Iterator[BriefStatement]:
 def rollout_statements(report: RolloutReport) -> Iterator[BriefStatement]:
     """Yield the statements for one rollout: its risks, its card, its end and its assumptions."""
     yield from _risk_statements(report.assessment)
-    yield from _card_statements(rollout_card(report), report.outcome, report.effects)
+    outcome = RolloutOutcome.of(report.outcome)
+    yield from _card_statements(rollout_card(report), outcome, report.effects)
     yield BriefStatement("note", report.title, "/change")
     yield from text_statements("at-the-end", report.ending_sentences, "/worst")
     for index, failed in enumerate(report.failed_edits):
@@ -71,7 +73,8 @@ def rollout_statements(report: RolloutReport) -> Iterator[BriefStatement]:
 def drain_statements(report: DrainReport) -> Iterator[BriefStatement]:
     """Yield the statements for a drain: its risks, its card, what blocks it and its assumptions."""
     yield from _risk_statements(report.assessment)
-    yield from _card_statements(drain_card(report, details=True), report.outcome, report.effects)
+    outcome = DrainOutcome.of(report.outcome)
+    yield from _card_statements(drain_card(report, details=True), outcome, report.effects)
     yield from text_statements("held-by", report.worst.held_by, "/worst/blocked")
     yield from text_statements("assumed", report.assumptions, "/assumptions")
     yield BriefStatement("simulated", report.search.message, "/search")
@@ -87,7 +90,7 @@ def what_if_statements(report: WhatIfReport) -> Iterator[BriefStatement]:
         fixes = replace(card.what_to_do.fixes, avoid=())
         card = replace(card, what_to_do=replace(card.what_to_do, fixes=fixes))
     yield from _risk_statements(report.assessment)
-    yield from _card_statements(card, report.outcome, report.effects, "/rows")
+    yield from _card_statements(card, WhatIfOutcome.of(report.outcome), report.effects, "/rows")
     yield from text_statements("assumed", report.assumptions, "/assumptions")
 
 
@@ -98,9 +101,8 @@ def _case_statements(report: NodeCaseList) -> Iterator[BriefStatement]:
         text = ". ".join((entry.title, *(f"{row.label}: {row.text}" for row in entry.rows)))
         yield BriefStatement(workload.fragility, text, f"/workloads/{index}")
     for index, case in enumerate(report.cases):
-        yield BriefStatement(
-            case.outcome, f"{case.name}: {case.cause or case.outcome}", f"/cases/{index}"
-        )
+        outcome = WhatIfOutcome.of(case.outcome)
+        yield BriefStatement(outcome, f"{case.name}: {case.cause or outcome}", f"/cases/{index}")
 
 
 def _risk_statements(assessment: Assessment) -> Iterator[BriefStatement]:

@@ -19,6 +19,7 @@ from kschedx.output.render import tones
 from kschedx.output.render.text.card import render_card
 from kschedx.output.render.text.page import Page, Style, new_table
 from kschedx.output.reports.cards.upgrade import rollout_card, rollout_list_card
+from kschedx.output.reports.outcome_words import RolloutOutcome
 from kschedx.output.reports.upgrade import RolloutList, RolloutReport
 
 _MAX_EVENTS: Final = 40
@@ -100,7 +101,8 @@ def _write_policies(page: Page, policies: Sequence[PolicyOutcome]) -> None:
 def _outcome_cell(policy: PolicyOutcome) -> Text:
     if policy.outcome is None:
         return Text("does not apply", style="quiet")
-    return Text(policy.outcome.value, style=tones.BY_ROLLOUT_OUTCOME[policy.outcome])
+    word = RolloutOutcome.of(policy.outcome)
+    return Text(word.value, style=tones.BY_ROLLOUT_OUTCOME[word])
 
 
 def _write_list_details(page: Page, report: RolloutList) -> None:

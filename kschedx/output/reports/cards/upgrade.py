@@ -12,12 +12,13 @@ from typing import Final
 from kschedx.advice.edits.deletions import RecreatePods
 from kschedx.advice.fixes import Fixes
 from kschedx.base.words import inflect, join_all, join_few_names
-from kschedx.changes.scenarios.rollout.report import RolloutOutcome
 from kschedx.changes.verdicts.assessment import if_doubts_are_harmless
+from kschedx.changes.verdicts.risk import ChangeOutcome
 from kschedx.model.cluster.clock import format_duration
 from kschedx.model.cluster.wording.printed_commands import kschedx
 from kschedx.output.reports.cards.card import Card, CardEntry, NextQuestion, TimelineEvent, WhatToDo
 from kschedx.output.reports.cards.simulation import tone_of
+from kschedx.output.reports.outcome_words import RolloutOutcome
 from kschedx.output.reports.upgrade import RolloutList, RolloutReport, RolloutSummary
 from kschedx.replay.simulate.effect import harmed_effects
 from kschedx.rows.effects import effect_table
@@ -54,7 +55,7 @@ def rollout_card(report: RolloutReport) -> Card:
 def _what_to_do(report: RolloutReport) -> WhatToDo:
     """Return the section of fixes. Its heading says if they are to be made before the rollout."""
     recreates_pods = any(RecreatePods.code in fix.codes for fix in report.fixes)
-    is_held = report.outcome is RolloutOutcome.HELD
+    is_held = report.outcome is ChangeOutcome.HELD
     has_simulated_fix = any(fix.is_simulated for fix in report.fixes)
     is_beforehand = has_simulated_fix and not (report.is_under_way or recreates_pods or is_held)
     heading = "What to do before the rollout" if is_beforehand else "What to do"
@@ -68,7 +69,7 @@ def _describe_duration(report: RolloutReport) -> Iterator[str]:
 
     There is none if a long termination grace period inflates the time, as pods may stop sooner.
     """
-    if report.outcome is RolloutOutcome.COMPLETES and not report.assumes_long_grace_period:
+    if report.outcome is ChangeOutcome.COMPLETES and not report.assumes_long_grace_period:
         yield f"In the simulation, it takes {format_duration(report.worst.seconds)}."
 
 
@@ -139,7 +140,7 @@ def _entry_key(rollout: RolloutSummary, report: RolloutList) -> str:
     Rollouts that change together all have the same verdict, so they show their outcomes instead,
     such as "deadlock".
     """
-    return rollout.outcome if report.together else rollout.assessment.verdict
+    return RolloutOutcome.of(rollout.outcome) if report.together else rollout.assessment.verdict
 
 
 def _entry(rollout: RolloutSummary, key: str, *, details: bool) -> CardEntry:
