@@ -67,6 +67,11 @@ def address_of_pointer(pointer: str, document: Any) -> Address:
     return address
 
 
+def path_from_segments(segments: Iterable[str | int]) -> Address[str]:
+    """Return a path in which each index of a list is text, such as "[0]" for 0."""
+    return tuple(f"[{segment}]" if isinstance(segment, int) else segment for segment in segments)
+
+
 def is_list_segment(segment: str) -> bool:
     """Return whether a step has the form "[NAME]" or "[INDEX]"."""
     return segment.startswith("[")
@@ -146,6 +151,11 @@ def list_or_empty(value: Any) -> list[Any]:
 def mappings_in_list(value: Any) -> list[dict[str, Any]]:
     """Return the items of `value` that are mappings; none if `value` is not a list."""
     return [each for each in list_or_empty(value) if isinstance(each, dict)]
+
+
+def has_any_value(value: Any) -> bool:
+    """Return whether a value is more than nested maps whose values are all empty or false."""
+    return any(map(has_any_value, value.values())) if isinstance(value, dict) else bool(value)
 
 
 def leaves_in(value: Any, path: Address[str] = ()) -> Iterator[tuple[Address[str], Any]]:

@@ -127,7 +127,7 @@ def not_simulated_row(text: str = "") -> Row:
 
 
 def assumption_row(clause: str) -> Row:
-    """Return the row on what a fix needs from outside the simulation, such as from a driver."""
+    """Return the row on what a verdict or a fix needs from outside the simulation."""
     return Row(Label.UNSURE, f"assumes that {clause}")
 
 

@@ -159,8 +159,9 @@ def claim_users(namespace: str, look_for: str) -> Check:
     return columns("pods", "-n", namespace, NODE=".spec.nodeName", CLAIMS=claims, look_for=look_for)
 
 
-def scheduler_lease(look_for: str = "the holder, and a renewTime of seconds ago") -> Check:
+def scheduler_lease() -> Check:
     """Return the check that shows which kube-scheduler leads."""
+    look_for = "the holder, and a renewTime of seconds ago"
     return manifest("lease", "kube-system/kube-scheduler", look_for)
 
 

@@ -19,8 +19,6 @@ from kschedx.rows.row import Row
 class ChangeFixes(Fixes, kw_only=True):
     """The fixes for one risk, with what the search has learned about a stuck rollout."""
 
-    is_for_stuck_change: bool = False
-    """Whether the risk is a rollout or a drain that gets stuck."""
     runs_by_edits: Mapping[Edits, RolloutRun] = field(default_factory=dict)
     """For the edits of each fix, the simulation of the stuck rollout with those edits."""
     failed_edits: tuple[FailedEdits, ...] = ()

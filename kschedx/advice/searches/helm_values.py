@@ -23,7 +23,7 @@ from kschedx.advice.fix import Fix
 from kschedx.advice.order import sort_candidates
 from kschedx.advice.remedies.corrections.at_fault import FaultLocation
 from kschedx.advice.remedies.corrections.blame import is_issue_gone
-from kschedx.advice.remedies.corrections.change_parts import is_safe_to_show, path_from_segments
+from kschedx.advice.remedies.corrections.change_parts import is_safe_to_show
 from kschedx.advice.remedies.corrections.corrected import CorrectionResult
 from kschedx.advice.remedies.corrections.object_patches import (
     CompleteChange,
@@ -42,7 +42,7 @@ from kschedx.advice.searches.wrappers import WrappedContext, WrappedSearch
 from kschedx.advice.trials.places import MAX_SHOWN
 from kschedx.advice.trials.review import Review
 from kschedx.base.credentials import without_credentials
-from kschedx.base.nested_values import ABSENT, Address, leaves_in, value_at
+from kschedx.base.nested_values import ABSENT, Address, leaves_in, path_from_segments, value_at
 from kschedx.base.record import Record, field, replace
 from kschedx.base.words import join_few_names
 from kschedx.base.work import Allowance, SearchKind, Units, charge_work, stop_if_out_of_work

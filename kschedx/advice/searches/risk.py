@@ -195,8 +195,6 @@ class ChangeSearch(FixSearch):
         return replace(
             change_fixes,
             avoid=tuple(fix for fix in fixes.avoid if goal.drain or fix.codes not in helping_codes),
-            is_for_stuck_change=bool(goal.rollout or goal.drain)
-            and goal.risk.code is not RiskCode.HELD,
             runs_by_edits={
                 edits: rollout.run_report for edits, rollout in rollouts.items() if rollout
             },

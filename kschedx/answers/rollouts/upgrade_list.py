@@ -42,7 +42,7 @@ from kschedx.changes.scenarios.rollout.new_pods import (
     MAX_SIMULATED_CASES,
     extra_pods,
 )
-from kschedx.changes.scenarios.summary import Summary, assumption_row
+from kschedx.changes.scenarios.summary import Summary
 from kschedx.changes.verdicts.assessment import Assessment
 from kschedx.changes.verdicts.assumption import assumption_rows
 from kschedx.changes.verdicts.risk import ChangeOutcome, RiskCode
@@ -79,7 +79,7 @@ from kschedx.replay.simulate.controllers.kinds import CONTROLLERS
 from kschedx.replay.simulate.effect_reader import active_pods_of
 from kschedx.replay.simulate.initial_state import InitialState
 from kschedx.replay.simulate.named_pods import has_bad_health
-from kschedx.rows.row import Label, in_label_order
+from kschedx.rows.row import Label, assumption_row, in_label_order
 
 _NOT_IN_INPUT = "the input has the pods, but not their workload"
 _MAX_ROLLOUTS_WITH_EXTRA_NODE = 20

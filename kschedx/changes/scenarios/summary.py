@@ -24,7 +24,7 @@ from kschedx.replay.simulate.outcome import Outcome
 from kschedx.replay.simulate.world import World
 from kschedx.rows.evictions import eviction_rows, rows_beside_table
 from kschedx.rows.naming import Naming
-from kschedx.rows.row import Label, Row
+from kschedx.rows.row import Label, Row, assumption_row
 
 
 class Summary(Record):
@@ -100,11 +100,6 @@ def undecided_summary(world: World, namespace: str = "") -> Summary:
         symptom=symptom,
         unknown=Uncertainty.UNDECIDED_PODS.of(undecided),
     )
-
-
-def assumption_row(clause: str) -> Row:
-    """Return the row for an assumption that could change the verdict."""
-    return Row(Label.UNSURE, f"assumes that {clause}")
 
 
 def already_failing_rows(workloads: Iterable[str]) -> Iterator[Row]:

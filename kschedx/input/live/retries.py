@@ -137,13 +137,13 @@ class RetryingReader:
 
         return self._send(path, self._get_request(path, accept), decode_success, tries)
 
-    def get_object(self, path: str, accept: str = "") -> HttpResponse:
+    def get_object(self, path: str) -> HttpResponse:
         """Return the whole response for one object, or a lasting refusal such as 403 or 404.
 
         Raises KschedxError if every attempt fails for a passing reason.
         """
         read = partial(_read_object, shown=self._transport.display_name)
-        return self._send(path, self._get_request(path, accept), read, MAX_CUSTOM_TRIES)
+        return self._send(path, self._get_request(path, accept=""), read, MAX_CUSTOM_TRIES)
 
     def dry_run(self, path: str, request: Callable[[], HttpResponse]) -> HttpResponse:
         """Repeat the dry run `request` until the server has judged it, and return the response.

@@ -21,6 +21,7 @@ from typing import Any, Final
 from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.nested_values import (
     Address,
+    has_any_value,
     list_or_empty,
     mapping_or_empty,
     mappings_in_list,
@@ -262,13 +263,9 @@ def _stated_tool(spec: Mapping[str, Any]) -> str:
     """Return the tool for which a source has options; empty if its files decide the tool."""
     for tool in ("kustomize", "helm", "directory"):
         # A block in which nothing is set, such as `helm: {}`, does not decide.
-        if _has_any_value(spec.get(tool)):
+        if has_any_value(spec.get(tool)):
             return tool
     return ""
-
-
-def _has_any_value(value: Any) -> bool:
-    return any(map(_has_any_value, value.values())) if isinstance(value, dict) else bool(value)
 
 
 def _kustomize_build(

@@ -23,7 +23,6 @@ from kschedx.base.overlay import Overlay, changed_keys, updated_mapping
 from kschedx.base.record import Record, field, replace
 from kschedx.model.api.core import Namespace
 from kschedx.model.api.meta import Object
-from kschedx.model.api.pod import Pod
 from kschedx.model.snapshot import kinds
 from kschedx.model.snapshot.custom_resources import TYPES, CustomResource
 
@@ -311,12 +310,6 @@ class Snapshot(Record):
     def lacks_rest_of_cluster(self) -> bool:
         """Whether only namespaces of a real cluster were read, and at most the nodes besides."""
         return self.has_unread_nodes or bool(self.only_namespaces)
-
-    @property
-    def has_all_pods(self) -> bool:
-        """Whether the pods of all namespaces were read, so that the free room of nodes is known."""
-        as_read = self.before_changes or self
-        return as_read.was_read(Pod) and not (as_read.lacks_pods or as_read.lacks_rest_of_cluster)
 
     @property
     def sole_namespace(self) -> str | None:

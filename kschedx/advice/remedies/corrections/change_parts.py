@@ -21,6 +21,7 @@ from kschedx.base.nested_values import (
     is_list_segment,
     items_before,
     leaves_in,
+    path_from_segments,
     value_at,
     with_field,
 )
@@ -269,11 +270,6 @@ class ChangePart(Record):
         """Return the part for a field within this one."""
         old = value_at(self.old_value, path[len(self.path) :])
         return self if path == self.path else replace(self, path=path, old_value=old, renamed=None)
-
-
-def path_from_segments(segments: Sequence[str | int]) -> Address[str]:
-    """Return a path in which each index of a list is text, such as "[0]" for 0."""
-    return tuple(f"[{segment}]" if isinstance(segment, int) else segment for segment in segments)
 
 
 def _field_name(path: Address[str]) -> str:

@@ -25,7 +25,7 @@ from kschedx.advice.remedies.corrections.blame import (
     CorrectableChange,
     is_issue_gone,
 )
-from kschedx.advice.remedies.corrections.change_parts import ChangePart, path_from_segments
+from kschedx.advice.remedies.corrections.change_parts import ChangePart
 from kschedx.advice.remedies.corrections.corrected import CorrectionResult
 from kschedx.advice.remedies.corrections.object_patches import CompleteChange
 from kschedx.advice.remedies.corrections.repairs import manual_repairs, tested_repairs
@@ -36,7 +36,7 @@ from kschedx.advice.remedies.corrections.wording import (
     keep_volumes,
 )
 from kschedx.advice.trial import Proof
-from kschedx.base.nested_values import Address, is_list_segment
+from kschedx.base.nested_values import Address, is_list_segment, path_from_segments
 from kschedx.base.record import Record, field, replace
 from kschedx.base.work import Allowance, SearchKind, Units, charge_ahead
 from kschedx.changes.deploy.treatments import Treatment

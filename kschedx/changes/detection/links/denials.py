@@ -8,7 +8,7 @@ from collections.abc import Iterator, Mapping
 from functools import cached_property
 from typing import Any, NamedTuple
 
-from kschedx.base.nested_values import Address
+from kschedx.base.nested_values import Address, path_from_segments
 from kschedx.base.record import Record
 from kschedx.base.words import join_few_names, noun_and_names
 from kschedx.changes.deploy.accounting import without_api_group
@@ -195,14 +195,14 @@ class Denial(Record, dict=True):
         entry = {"port": port.number, "protocol": port.protocol}
         name = ObjectName.of(policy)
         addition = Repair(
-            (FieldValue(name, _as_path((*path, port.number)), entry),),
+            (FieldValue(name, path_from_segments((*path, port.number)), entry),),
             action=f"add port {wanted} to {self.direction} rule {index + 1} of {name}",
         )
         slip = self._changed_port(policy, index)
         if slip is None:
             return _Reason(policy, (*path, 0, "port"), cause, (addition,))
         slip_path = (*path, rule.ports[slip].port or slip, "port")
-        correction = Repair((FieldValue(name, _as_path(slip_path), port.number),))
+        correction = Repair((FieldValue(name, path_from_segments(slip_path), port.number),))
         return _Reason(policy, (*path, slip, "port"), cause, (correction, addition))
 
     def _changed_port(self, policy: NetworkPolicy, index: int) -> int | None:
@@ -264,7 +264,7 @@ class Denial(Record, dict=True):
             peer["podSelector"] = {"matchLabels": {key: labels[key] for key in keys}}
         name = ObjectName.of(policy)
         count = len(rules_of(policy, self.direction)[index].peers)
-        path = _as_path(("spec", self.direction, index, self._peers_field, count))
+        path = path_from_segments(("spec", self.direction, index, self._peers_field, count))
         rule = f"{self.direction} rule {index + 1} of {name}"
         action = f"also allow the new pods of {self._other_name} in {rule}"
         return Repair((FieldValue(name, path, peer),), action=action)
@@ -322,7 +322,7 @@ class Denial(Record, dict=True):
             else:
                 allowed = f"{what} {self._peers_field} {self._other_name}"
         # The path chooses no item, so it appends one.
-        path = _as_path(("spec", self.direction, len(rules_of(policy, self.direction))))
+        path = path_from_segments(("spec", self.direction, len(rules_of(policy, self.direction))))
         action = f"add an {self.direction} rule to {name} that allows {allowed}"
         if self.connection.service and policy.spec.pod_selector == LabelSelector():
             action += " (it holds for all pods of the namespace)"
@@ -377,14 +377,10 @@ def _label_repairs(
     if len(keys) < len(wanted) or any(key in labels for key in keys):
         yield Repair(
             tuple(
-                FieldValue(policy, _as_path((*path, "matchLabels", key)), labels.get(key))
+                FieldValue(policy, path_from_segments((*path, "matchLabels", key)), labels.get(key))
                 for key in keys
             )
         )
-
-
-def _as_path(address: Address) -> tuple[str, ...]:
-    return tuple(f"[{step}]" if isinstance(step, int) else step for step in address)
 
 
 def _describe_port(entry: NetworkPolicyPort) -> str:

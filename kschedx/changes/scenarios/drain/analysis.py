@@ -26,7 +26,6 @@ from kschedx.changes.scenarios.drain.variants import (
     without_force,
 )
 from kschedx.changes.scenarios.drain.webhooks import eviction_webhooks
-from kschedx.changes.scenarios.summary import assumption_row
 from kschedx.changes.verdicts.risk import ChangeOutcome
 from kschedx.model.api.pod import Pod
 from kschedx.model.cluster.clock import format_rounded
@@ -36,7 +35,7 @@ from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.cluster.workloads.ownership import Owner
 from kschedx.replay.simulate.effect import Effect
 from kschedx.replay.simulate.outcome import DrainEndState
-from kschedx.rows.row import Label, Row
+from kschedx.rows.row import Label, Row, assumption_row
 
 _FEW_NODES: Final = 2
 """Up to this number of nodes, the verdict does not name their pool."""

@@ -15,7 +15,7 @@ from kschedx.changes.scenarios.drain.local_data import zonal_pods
 from kschedx.changes.scenarios.drain.maintenance import SimulatedMaintenance
 from kschedx.changes.scenarios.drain.report import DrainRun
 from kschedx.changes.scenarios.pods import name_pods
-from kschedx.changes.scenarios.summary import already_failing_rows, assumption_row
+from kschedx.changes.scenarios.summary import already_failing_rows
 from kschedx.changes.verdicts.risk_subject import Aspect, RiskSubject
 from kschedx.model.api.node import UNSCHEDULABLE
 from kschedx.model.cluster.scheduling.placement import ZONE, is_tolerated
@@ -23,7 +23,7 @@ from kschedx.model.cluster.workloads.ownership import KRUISE_DAEMON_SET, is_one_
 from kschedx.model.snapshot.kinds import WORKLOADS_BY_NAME
 from kschedx.replay.simulate.eviction import is_in_phase_pending
 from kschedx.replay.simulate.live_pod import LivePod
-from kschedx.rows.row import Label, Row
+from kschedx.rows.row import Label, Row, assumption_row
 
 
 def remaining_pods(simulated: SimulatedMaintenance) -> Iterator[tuple[RiskSubject, str]]:

@@ -35,7 +35,7 @@ from kschedx.changes.scenarios.rollout.summary import (
     why_without_pods,
 )
 from kschedx.changes.scenarios.rollout.undo import simulate_undo
-from kschedx.changes.scenarios.summary import Summary, assumption_row
+from kschedx.changes.scenarios.summary import Summary
 from kschedx.changes.verdicts.risk import ChangeOutcome, Doubt
 from kschedx.diagnosis.remark import ignored_fields_sentence
 from kschedx.model.api.pod import Pod
@@ -57,7 +57,7 @@ from kschedx.replay.simulate.effect import Effect
 from kschedx.replay.simulate.new_pod_doubts import mark_uncertain_new_pods
 from kschedx.replay.simulate.rollout import SimulatedRollout
 from kschedx.replay.simulate.unready_pods import Recovery
-from kschedx.rows.row import Label, Row
+from kschedx.rows.row import Label, Row, assumption_row
 
 if TYPE_CHECKING:
     from kschedx.diagnosis.investigation import Investigation

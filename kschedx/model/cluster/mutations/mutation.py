@@ -25,6 +25,7 @@ from kschedx.model.api.quantity import Quantity, to_nano
 from kschedx.model.api.selectors import NodeSelector, NodeSelectorTerm
 from kschedx.model.ecosystem.injectors import INJECTOR_OF, LIMITS, REQUESTS
 from kschedx.model.ecosystem.schedulers import DEFAULT_NAME
+from kschedx.model.snapshot.admission.admit import with_missing_resources
 
 NODE_TERMS: Final = "required_node_affinity"
 """The attribute of `PodSpec` that has the terms of the required node affinity."""
@@ -237,11 +238,7 @@ def _fill_in_stub(injected: Container, written: Container) -> Container:
     """Return `written`, with the amounts that it lacks taken from `injected` if the names match."""
     if written.name != injected.name:
         return written
-    defaults = injected.resources
-    stated = written.resources
-    requests = defaults.requests | stated.requests
-    limits = defaults.limits | stated.limits
-    return replace(written, resources=replace(stated, requests=requests, limits=limits))
+    return with_missing_resources(injected.resources, written)
 
 
 def with_amount(

@@ -150,7 +150,7 @@ class Admission(Record, dict=True):
         if pod.namespace not in self.limit_ranges:
             return pod
         defaults = self.default_resources(pod.namespace)
-        return pod.with_containers(partial(_with_missing_resources, defaults))
+        return pod.with_containers(partial(with_missing_resources, defaults))
 
     @cached_property
     def _default_priority(self) -> PriorityClass | None:
@@ -252,7 +252,7 @@ def has_limit_range_default(pod: Pod, container: str, resource: str, side: str =
     return False
 
 
-def _with_missing_resources(defaults: ResourceRequirements, container: Container) -> Container:
+def with_missing_resources(defaults: ResourceRequirements, container: Container) -> Container:
     """Fill in from `defaults` the requests and limits that the container does not set."""
     stated = container.resources
     requests = defaults.requests | stated.requests

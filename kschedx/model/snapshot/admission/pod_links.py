@@ -17,7 +17,7 @@ from kschedx.model.api.schema import Value
 from kschedx.model.snapshot.admission.addresses import MAX_PORT, addresses_in, arguments_in
 from kschedx.model.snapshot.admission.field_owners import LAST_APPLIED
 from kschedx.model.snapshot.admission.pod_security import template_in
-from kschedx.model.snapshot.admission.requirements import mounts_in
+from kschedx.model.snapshot.admission.requirements import containers_in_spec, mounts_in
 from kschedx.model.snapshot.snapshot import Snapshot, key_of
 
 _NUMBER: Final = lazy_compile(r"(?:(?<![a-z0-9])|(?<=-p))(?<!\d\.)(\d{1,5})(?![a-z0-9]|\.\d)")
@@ -52,7 +52,7 @@ def pod_links_in(item: Object, whole: Any) -> PodLinks | None:
     spec = value_at(template, "spec")
     if not isinstance(spec, dict):
         return None
-    containers = _containers(spec)
+    containers = containers_in_spec(spec)
     mounted = sorted({str(mount.get("name")) for _, _, mount in mounts_in(spec)})
     addresses = (address for container in containers for address in addresses_in(container))
     text = "\n".join(_texts(template, containers)).lower()
@@ -63,10 +63,6 @@ def pod_links_in(item: Object, whole: Any) -> PodLinks | None:
         numbers=tuple(sorted(number for number in numbers if 0 < number <= MAX_PORT)),
         has_unread_settings=_has_unread_settings(spec, mounted),
     )
-
-
-def _containers(spec: Any) -> list[Value]:
-    return [*items_at(spec, "initContainers"), *items_at(spec, "containers")]
 
 
 def _texts(template: Value, containers: list[Value]) -> Iterator[str]:
@@ -82,7 +78,7 @@ def _texts(template: Value, containers: list[Value]) -> Iterator[str]:
 
 
 def _has_unread_settings(spec: Value, mounted: Collection[str]) -> bool:
-    for container in _containers(spec):
+    for container in containers_in_spec(spec):
         variables = items_at(container, "env")
         if container.get("envFrom") or any(
             value_at(entry, path) for entry in variables for path in _SETTINGS_REFERENCES
@@ -112,7 +108,7 @@ def with_edited_pod_links[T: Object](item: T, part: Any) -> T:
     if saved is None or edited is None:
         return item
     spec = value_at(template_in(item, part), "spec")
-    containers = {str(container.get("name")): container for container in _containers(spec)}
+    containers = {str(container.get("name")): container for container in containers_in_spec(spec)}
     addresses = list(edited.addresses)
     for address in saved.addresses:
         container = containers.get(address.container, {})

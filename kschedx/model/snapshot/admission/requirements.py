@@ -92,13 +92,14 @@ def config_map_keys_in_env(spec: Any) -> tuple[RequiredObject, ...]:
 
 def mounts_in(spec: Any) -> Iterator[tuple[Value, str, Value]]:
     """Yield (container, "volumeMounts" or "volumeDevices", mount) for each use of a volume."""
-    for container in _containers(spec):
+    for container in containers_in_spec(spec):
         for field in ("volumeMounts", "volumeDevices"):
             for mount in items_at(container, field):
                 yield container, field, mount
 
 
-def _containers(spec: Any) -> list[Value]:
+def containers_in_spec(spec: Any) -> list[Value]:
+    """Return the init containers and the containers of a pod spec that is given as plain values."""
     return [*items_at(spec, "initContainers"), *items_at(spec, "containers")]
 
 
@@ -108,7 +109,7 @@ def _references(spec: Any, volumes: list[Value], field_name: str) -> Iterator[An
     `field_name` is "configMap" or "secret". None is yielded for each place that has no such
     reference.
     """
-    for container in _containers(spec):
+    for container in containers_in_spec(spec):
         for name, path in _ENV_REFERENCE_PATHS.items():
             yield from (
                 value_at(entry, path.format(field_name)) for entry in items_at(container, name)

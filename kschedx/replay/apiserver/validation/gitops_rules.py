@@ -13,9 +13,9 @@ other objects is a `Conflict`. Expressions in CEL are not compiled.
 import re
 from collections.abc import Iterator, Mapping
 from posixpath import normpath
-from typing import Any, Final
+from typing import Final
 
-from kschedx.base.nested_values import list_or_empty, value_at
+from kschedx.base.nested_values import has_any_value, list_or_empty, value_at
 from kschedx.base.record import Record, replace
 from kschedx.input.files.gitops_objects import VARIABLE_NAME_RULE, is_variable_name
 from kschedx.model.api.schema import Value
@@ -112,10 +112,6 @@ _KUSTOMIZE_SWITCHES: Final = (
 """The options that do not select kustomize: ApplicationSourceKustomize.IsZero passes over them."""
 
 
-def _has_any_value(value: Any) -> bool:
-    return any(map(_has_any_value, value.values())) if isinstance(value, dict) else bool(value)
-
-
 def _has_one_tool(source: Value) -> Iterator[RuleViolation]:
     """Require options for at most one tool. Argo CD first removes empty ones, except `plugin`."""
     if not (source.get("path") or source.get("chart")):  # nothing is rendered for it
@@ -123,7 +119,7 @@ def _has_one_tool(source: Value) -> Iterator[RuleViolation]:
     tools = []
     for tool in ("kustomize", "helm", "directory"):
         options = source.get(tool) or {}
-        if any(_has_any_value(options[key]) for key in options if key not in _KUSTOMIZE_SWITCHES):
+        if any(has_any_value(options[key]) for key in options if key not in _KUSTOMIZE_SWITCHES):
             tools.append(tool)
     if source.get("plugin") is not None:
         tools.append("plugin")

@@ -153,8 +153,6 @@ class VolcanoConfiguration(Record):
     """The arguments of each action, by action name."""
     default_config_reason: str = ""
     """The reason why the default configuration was assumed; empty if the real one is known."""
-    ignored_keys: tuple[str, ...] = ()
-    """Keys that the real scheduler ignores, such as "tiers[0].plugins[1].enableJobOder"."""
 
     def plugin(self, name: str) -> PluginOption | None:
         """Return the settings of the plugin with this name, or None if no tier lists it."""
@@ -289,14 +287,11 @@ def _parse_document(value: object) -> VolcanoConfiguration:
         raise ConfigurationError(
             f"this is a {document.get('kind')}, not a configuration of Volcano"
         )
-    known_keys = ("actions", "tiers", "configurations", "metrics")
-    ignored = [str(key) for key in document if key not in known_keys]
 
     tiers = []
     for tier_entry, tier_path in mappings_in(document.get("tiers"), "tiers"):
-        ignored += [f"{tier_path}.{key}" for key in tier_entry if key != "plugins"]
         plugins = mappings_in(tier_entry.get("plugins"), f"{tier_path}.plugins")
-        tier = tuple(_parse_plugin(plugin, plugin_path, ignored) for plugin, plugin_path in plugins)
+        tier = tuple(_parse_plugin(plugin, plugin_path) for plugin, plugin_path in plugins)
         _reject_conflict(tier, tier_path)
         tiers.append(tier)
 
@@ -306,7 +301,7 @@ def _parse_document(value: object) -> VolcanoConfiguration:
         action_arguments = Arguments(as_mapping(action.get("arguments"), f"{path}.arguments"))
         arguments.setdefault(as_name(action.get("name"), path), action_arguments)
     actions = _parse_actions(document.get("actions"))
-    return VolcanoConfiguration(actions, tuple(tiers), arguments, ignored_keys=tuple(ignored))
+    return VolcanoConfiguration(actions, tuple(tiers), arguments)
 
 
 def _parse_actions(value: object) -> tuple[str, ...]:
@@ -326,11 +321,10 @@ def _parse_actions(value: object) -> tuple[str, ...]:
     return names
 
 
-def _parse_plugin(entry: Mapping[str, Any], path: str, ignored: list[str]) -> PluginOption:
+def _parse_plugin(entry: Mapping[str, Any], path: str) -> PluginOption:
     """Parse one plugin entry of Volcano's configuration.
 
-    `path` is the entry's path, such as "tiers[0].plugins[1]". The paths of unknown keys are
-    appended to `ignored`.
+    `path` is the entry's path, such as "tiers[0].plugins[1]". Like Volcano, ignore unknown keys.
     """
     switch_by_key = {switch.value: switch for switch in Switch}
     switches = {}
@@ -343,8 +337,6 @@ def _parse_plugin(entry: Mapping[str, Any], path: str, ignored: list[str]) -> Pl
                     "write true or false",
                 )
             switches[switch_by_key[key]] = enabled
-        elif key not in switch_by_key and key not in ("name", "arguments"):
-            ignored.append(f"{path}.{key}")
     arguments = as_mapping(entry.get("arguments"), f"{path}.arguments")
     return PluginOption(as_name(entry.get("name"), path), switches, Arguments(arguments))
 
