@@ -45,14 +45,14 @@ class Answer(NamedTuple):
         if fix and fix["remedyKind"] != "wait":
             rows = self.shown.rows
             said = [rows[label] for label in rows.keys() - {"Run", "Check"}]
-            return fix | {"sentences": [self.shown.action, *said]}
+            return fix | {"shown": [self.shown.action, *said]}
         outcome = None
         if report["kind"] == "PreemptReport" and not report["isClassAssumed"]:
             outcome = report["outcome"]
         for explanation in report.get("explanations", ())[:1]:
             outcome = explanation["waitingOutcome"]
         card = re.split(r"(?m)^  2\. |^ *Do not ", self.text)[0]
-        return {"steps": [], "outcome": (fix and fix["outcome"]) or outcome, "sentences": [card]}
+        return {"steps": [], "outcome": (fix and fix["outcome"]) or outcome, "shown": [card]}
 
 
 def write_files(files: dict[str, str], folder: Path) -> None:

@@ -10,6 +10,7 @@ from typing import NamedTuple
 
 from tests.judges.live.control_plane import Raw
 from tests.judges.outcomes.answers import actions, ask, numbered_fixes, write_files
+from tests.lines import fix_sentences
 
 AGREES, DIFFERS, NO_PROMISE, OUTDATED = "agrees", "differs", "no promise", "outdated"
 _ALL_EVICTIONS = "evictions in all"
@@ -92,7 +93,7 @@ def unsaid_harm(fix: Raw, end: Raw) -> Iterator[str]:
 
     A budget has the name of its workload. No pod may stay away that was promised to come back.
     """
-    text = " ".join(fix["sentences"])
+    text = " ".join(fix.get("shown") or fix_sentences(fix))
 
     def is_named(key: str) -> bool:
         return bool(re.search(rf"\b{key.partition('/')[2]}\b", text))
