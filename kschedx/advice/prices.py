@@ -17,8 +17,10 @@ from kschedx.advice.fix import Fix
 from kschedx.advice.harm import may_stop_serving, prices_of
 from kschedx.advice.trial import Losses
 from kschedx.base.record import Record, replace
+from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.cluster.workloads.ownership import ordinal_of, pods_of, rollable_owner
-from kschedx.rows.outcomes import Dip
+from kschedx.replay.simulate.effect import Effect, Range
+from kschedx.rows.dips import dip_to, own_dip
 
 
 class RestartPrice(Record):
@@ -26,7 +28,7 @@ class RestartPrice(Record):
 
     starts_rollout: bool = False
     """Whether the fix changes the template, so that pods which have a node are replaced."""
-    dip: Dip | None = None
+    dip: Effect | None = None
     """The drop in Ready pods that the workload's strategy allows; None if it allows none."""
 
 
@@ -50,8 +52,13 @@ def estimate_restart(edits: Sequence[Edit], scope: FixScope) -> RestartPrice:
     placed = [pod for pod in pods_of(snapshot, before) if pod.spec.node_name and not pod.terminal]
     ready = sum(pod.ready and not pod.terminating for pod in placed)
     lowest = max(0, min(ready, after.ready_pods_kept(ready, ordinal_of(scope.pod))))
-    name = scope.short_name(f"{before.namespace}/{before.name}")
-    dip = Dip(name, ready, lowest, wants_more_pods=before.desired_pods > ready, in_rollout=True)
+    dip = dip_to(
+        Range.of(lowest),
+        ObjectName.of(before),
+        before=ready,
+        wanted=before.desired_pods,
+        in_rollout=True,
+    )
     return RestartPrice(changes_template and bool(placed), dip if lowest < ready else None)
 
 
@@ -77,7 +84,7 @@ def with_price(candidate: Fix, scope: FixScope) -> Fix:
     edits = candidate.edits
     dip = None
     if candidate.outcome:
-        dip = Dip.of(candidate.outcome, scope, scope.outcome_without_fix)
+        dip = own_dip(candidate.outcome, scope.outcome_without_fix)
     elif not scope.is_new_pod or any(edit.changes_strategy for edit in edits):
         # A new template is rolled out anyway, so its dip is the fix's only if the strategy changes.
         dip = estimate_restart(edits, scope).dip

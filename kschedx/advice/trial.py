@@ -5,7 +5,7 @@ from the commands that the user would run.
 """
 
 import enum
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from typing import TYPE_CHECKING, NamedTuple, Self
 
 from kschedx.advice.repetition import Repetition
@@ -13,7 +13,9 @@ from kschedx.base.record import Record, replace
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.replay.simulate.effect import Effect, harmed_effects
 from kschedx.replay.simulate.outcome import Outcome, StopCode
-from kschedx.rows.outcomes import Dip
+from kschedx.rows.dips import dip_rows
+from kschedx.rows.naming import Naming
+from kschedx.rows.row import Row
 
 if TYPE_CHECKING:
     from kschedx.changes.verdicts.risk import RiskKey
@@ -66,8 +68,10 @@ class Price(Record):
 
     victims: tuple[str, ...] = ()
     """The pods that are evicted in a replay of one pod's scheduling, or of Kueue's admission."""
-    dips: tuple[Dip, ...] = ()
+    dips: tuple[Effect, ...] = ()
     """The temporary drops in the number of Ready pods of the edited workloads."""
+    dips_covered_by_risks: frozenset[ObjectName] = frozenset()
+    """The workloads whose dips get no row, as that on a worse loss stands for them too."""
     drawbacks: tuple[str, ...] = ()
     """What the edits give up that no simulation shows, as the texts of Harm rows."""
     own_losses: Losses = Losses()
@@ -78,6 +82,10 @@ class Price(Record):
     """How many other pods or pod groups the fix leaves waiting, which no effect shows."""
     short_anyway: int = 0
     """How many of the harmed workloads would end with just as few pods without the fix."""
+
+    def dip_rows(self, naming: Naming) -> Iterator[Row]:
+        shown = (dip for dip in self.dips if dip.workload not in self.dips_covered_by_risks)
+        return dip_rows(shown, naming)
 
 
 class Trial(Record):
@@ -172,7 +180,8 @@ class Trial(Record):
         down = sum(effect.has_outage and effect.is_serious for effect in effects)
         price = self.price
         if not down:
-            down = sum(not dip.lowest for dip in price.dips) or price.own_losses.down_workload_count
+            down = sum(not dip.lowest.min for dip in price.dips)
+            down = down or price.own_losses.down_workload_count
         return Losses(short + price.displaced_count + price.own_losses.short_workload_count, down)
 
     @property

@@ -5,12 +5,19 @@ from kschedx.advice.fix import Fix
 from kschedx.advice.trial import Price, Proof, Trial
 from kschedx.base.record import replace
 from kschedx.model.cluster.wording.references import ObjectName
+from kschedx.replay.simulate.effect import Range
 from kschedx.replay.simulate.outcome import Outcome, Stop, StopCode
-from kschedx.rows.outcomes import Dip
+from kschedx.rows.dips import dip_to
 from tests.replay.simulate.clusters import node, pod, stateful_set
 
+
+def dip_of_two_pods(lowest: int):
+    web = ObjectName("Deployment", "default", "web")
+    return dip_to(Range.of(lowest), web, before=2, wanted=2, in_rollout=False)
+
+
 EVICTS = {"trial": Trial(price=Price(victims=("default/a",)))}
-DOWN = {"trial": Trial(price=Price(dips=(Dip("web", 2, 0),)))}
+DOWN = {"trial": Trial(price=Price(dips=(dip_of_two_pods(0),)))}
 UNTESTED = {"trial": Trial(Proof.UNTESTED)}
 
 

@@ -14,7 +14,6 @@ from kschedx.advice.problem import Problem
 from kschedx.advice.remedy_kinds import RemedyKind as Kind
 from kschedx.advice.trials.places import would_be_shown
 from kschedx.base.record import replace
-from kschedx.rows.outcomes import Dip
 from tests import builders
 from tests.advice.amount_cases import kinds_of_edit
 from tests.advice.found import fixes_for
@@ -25,6 +24,7 @@ from tests.advice.order_cases import (
     UNTESTED,
     ZONE,
     after_deadlock,
+    dip_of_two_pods,
     in_part,
     option,
 )
@@ -45,12 +45,12 @@ BEFORE = {
     ),
     "a repair reaches the goal": (option(EARLY, **UNTESTED, repairs_cause=True), option(LATE)),
     "more pods before harm": (
-        option(LATE, **in_part(2)).with_price(dips=(Dip("web", 2, 0),)),
+        option(LATE, **in_part(2)).with_price(dips=(dip_of_two_pods(0),)),
         option(EARLY, **in_part(1)),
     ),
     "short for good is worse than down": (option(LATE, **DOWN), option(EARLY, **EVICTS)),
     "harm before kind": (option(LATE), option(EARLY, **DOWN)),
-    "a dip is no harm": (option(EARLY).with_price(dips=(Dip("web", 2, 1),)), option(LATE)),
+    "a dip is no harm": (option(EARLY).with_price(dips=(dip_of_two_pods(1),)), option(LATE)),
     "waiting that helps in part": (
         option(LATE, **EVICTS),
         option(Kind.WAIT, repairs_cause=True, **in_part(1)),

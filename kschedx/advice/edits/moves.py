@@ -42,7 +42,7 @@ from kschedx.model.cluster.wording.printed_commands import (
     save_command,
     saved_file,
 )
-from kschedx.model.cluster.wording.references import ObjectIdentity
+from kschedx.model.cluster.wording.references import ObjectIdentity, ObjectName
 from kschedx.model.cluster.workloads.managed_by import managed_by
 from kschedx.model.cluster.workloads.operators import operator_of_pod
 from kschedx.model.cluster.workloads.ownership import (
@@ -52,10 +52,12 @@ from kschedx.model.cluster.workloads.ownership import (
     template_owner,
     workload_kind,
 )
+from kschedx.model.cluster.workloads.pod_workload import workload_kind_and_name
 from kschedx.model.cluster.workloads.scalers import scaler_of
 from kschedx.model.ecosystem.gates import GATES
+from kschedx.replay.simulate.effect import Effect, Range
+from kschedx.rows.dips import dip_row, dip_to
 from kschedx.rows.evictions import work_seconds
-from kschedx.rows.outcomes import Dip
 from kschedx.rows.row import Label, Row
 
 # The edit that moves a running pod to another node, and its commands.
@@ -245,11 +247,18 @@ def _workload_rows(workload: str, moves: Sequence[MovePod], scope: FixScope) -> 
         failed = format_count(len(pods), "failed pod")
         yield Row(Label.HARM, f"{workload} loses {work}, and counts {failed}")
     elif price is MovePrice.DOWNTIME:
-        yield Dip(workload, before=1, lowest=0).row
+        yield dip_row(_dip_of_move(pods[0], scope, ready=1, wanted=1), workload)
     elif any(pod.ready for pod in pods):
-        yield Dip(workload, before=ready, lowest=ready - 1, wants_more_pods=True).row
+        yield dip_row(_dip_of_move(pods[0], scope, ready=ready, wanted=ready + 1), workload)
     elif price is MovePrice.RESTART:
         yield Row(Label.HARM, f"restarts {scope.describe_pods(pod.key for pod in pods)}")
+
+
+def _dip_of_move(pod: Pod, scope: FixScope, *, ready: int, wanted: int) -> Effect:
+    """Return the dip of the pod's workload, which lacks one of its `ready` pods for a time."""
+    kind, name = workload_kind_and_name(pod, scope.cluster.snapshot)
+    workload = ObjectName(kind, pod.namespace, name)
+    return dip_to(Range.of(ready - 1), workload, before=ready, wanted=wanted, in_rollout=False)
 
 
 # Edits that keep other pods out of the way of a rollout.

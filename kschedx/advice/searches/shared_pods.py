@@ -35,6 +35,7 @@ from kschedx.model.cluster.views.pod_view import PodView
 from kschedx.replay.engine.scheduler import Scheduler
 from kschedx.replay.simulate.placing import work_to_place
 from kschedx.rows.evictions import eviction_rows
+from kschedx.rows.naming import Naming
 from kschedx.rows.outcomes import describe_scheduled_pods
 from kschedx.rows.row import Label, Row, result_row
 
@@ -145,7 +146,7 @@ def for_all_workloads(
 
     rows = (
         result_row(f"{prefix}{describe_scheduled_pods(outcome)}"),
-        *(dip.row for dip in fix.trial.price.dips if dip.has_row),
+        *fix.trial.price.dip_rows(Naming(cluster, pods[0].namespace)),
         *(Row(Label.HARM, text) for text in fix.trial.price.drawbacks),
         *eviction_rows(outcome, FixScope(cluster, "", pods[0])),
     )

@@ -21,11 +21,12 @@ from kschedx.changes.detection.detectors.availability import workload_risks
 from kschedx.changes.verdicts.risk import Risk, RiskCode, RiskKey
 from kschedx.changes.verdicts.same_risk import grouped_risks, shared_clause
 from kschedx.model.cluster.workloads.ownership import pod_owner_kind
-from kschedx.replay.simulate.effect import Effect
+from kschedx.replay.simulate.effect import Effect, Range
 from kschedx.replay.simulate.outcome import Outcome
+from kschedx.rows.dips import deepened, dip_rows
 from kschedx.rows.effects import effect_workload_name
 from kschedx.rows.losses import loss_rows
-from kschedx.rows.outcomes import Dip, both_or_all
+from kschedx.rows.outcomes import both_or_all
 from kschedx.rows.row import Label, Row, result_row
 
 _MAX_HARM_ROWS: Final = 2
@@ -97,38 +98,40 @@ def _describe_result(tried: SimulatedEdits) -> str:
     )
 
 
-def with_harm_by_workload(fix: Fix, tried: SimulatedEdits, scope: FixScope) -> Fix:
+def with_harm_by_workload(fix: Fix, tried: SimulatedEdits) -> Fix:
     """Return the fix with rows on the risks that it adds, and one line for each workload's pods.
 
     The fix's own rollout may take a workload's pods, and the change too. The worse one is named.
     """
     added = _added_risks(tried)
     dips = []
+    covered = set(fix.trial.price.dips_covered_by_risks)
     for dip in fix.trial.price.dips:
-        own = (risk for risk in added if risk.effect and _is_about(dip, risk.effect, scope))
+        own = (
+            risk for risk in added if risk.effect and risk.effect.workload.key == dip.workload.key
+        )
         risk = next((risk for risk in own if risk.code in _LOSSES_OF_PODS), None)
         if risk is None or risk.effect is None:
             dips.append(dip)
-        elif risk.code is RiskCode.PREEMPTION and dip.lowest <= risk.effect.lowest.min:
+        elif risk.code is RiskCode.PREEMPTION and dip.lowest.min <= risk.effect.lowest.min:
             dips.append(dip)
             added.remove(risk)
         elif risk.code is RiskCode.PREEMPTION and _drops_beyond_evictions(risk.effect):
             ready = risk.effect.lowest
-            dips.append(replace(dip, lowest=ready.min, is_certain=ready.min == ready.max))
+            # The row names the lowest number, and says "may" unless every order goes that low.
+            at_best = ready.min if ready.min == ready.max else dip.before
+            dips.append(replace(dip, lowest=Range(ready.min, at_best)))
             added.remove(risk)
         else:
-            lowest = min(dip.lowest, risk.effect.lowest.min)
-            dips.append(replace(dip, lowest=lowest, has_row=False))
-    return fix.with_price(dips=tuple(dips)).with_rows(*_risk_rows(added, tried))
+            dips.append(deepened(dip, risk.effect))
+            covered.add(dip.workload)
+    fix = fix.with_price(dips=tuple(dips), dips_covered_by_risks=frozenset(covered))
+    return fix.with_rows(*_risk_rows(added, tried))
 
 
 def _drops_beyond_evictions(effect: Effect) -> bool:
     """Return whether more pods are missing at once than are preempted, as a rollout stops some."""
     return effect.before - effect.lowest.min > effect.evicted.max
-
-
-def _is_about(dip: Dip, effect: Effect, scope: FixScope) -> bool:
-    return dip.workload == Dip.in_rollout_of(effect, scope).workload
 
 
 def added_harm_rows(
@@ -249,15 +252,15 @@ def early_rollout_rows(fix: Fix, tried: SimulatedEdits, scope: FixScope) -> Iter
             for effect in effects
             if effect.owner == tried.owner and effect.has_ready_pod_drop
         )
-        dip = next((Dip.in_rollout_of(effect, scope) for effect in own), None)
+        dip = next((replace(effect, is_change_target=True) for effect in own), None)
     yield Row(Label.HARM, "the patch starts a rollout at once, before your change")
     has_own_row = not (tried.goal.rollout or tried.goal.drain) and any(
         risk.code in _LOSSES_OF_PODS and risk.effect and risk.effect.owner == tried.owner
         for risk in _added_risks(tried)
     )
     if dip and not (fix.trial.price.dips or has_own_row):
-        yield dip.row
-    if dip and not dip.lowest and has_own_rollout:
+        yield from dip_rows([dip], scope)
+    if dip and not dip.lowest.min and has_own_rollout:
         yield Row(Label.NOTE, "to be down only once, make this edit a part of your change")
     if tried.effects_in_all_orders:
         return  # the rows on added risks have the other workloads

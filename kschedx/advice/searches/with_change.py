@@ -77,8 +77,9 @@ from kschedx.model.snapshot.kinds import BY_TYPE
 from kschedx.model.snapshot.snapshot import key_of
 from kschedx.replay.apiserver.write import Write
 from kschedx.replay.simulate.controllers.templates import pod_from_template
+from kschedx.replay.simulate.effect import Effect, Range
 from kschedx.replay.simulate.outcome import Outcome
-from kschedx.rows.outcomes import Dip
+from kschedx.rows.dips import deepened, dip_to
 from kschedx.rows.row import Label, Row
 
 _LONG_SECONDS: Final = 120
@@ -165,7 +166,7 @@ class WithChange(FixContext):
         follows_change = _MAKE_CHANGE in fix.steps or APPLY_MANIFESTS_STEP in fix.steps
         return bool(fix.commands) and not (alters_change or follows_change)
 
-    def _dips_with_change(self, estimated: tuple[Dip, ...]) -> tuple[Dip, ...]:
+    def _dips_with_change(self, estimated: tuple[Effect, ...]) -> tuple[Effect, ...]:
         """Correct the dips that were estimated for the workload as it is before the change."""
         tried = self.tried
         if tried.owner not in tried.goal.run.world.target_workloads:
@@ -181,10 +182,16 @@ class WithChange(FixContext):
         ):
             # The change scales the workload, and the next rollout starts from that number of pods.
             lowest = workload.ready_pods_kept(ready, None)
-            dip = Dip(key_of(workload), ready, lowest, wants_more_pods=False, in_rollout=True)
+            dip = dip_to(
+                Range.of(lowest),
+                ObjectName.of(workload),
+                before=ready,
+                wanted=ready,
+                in_rollout=True,
+            )
             return (dip,) if lowest < ready else ()
         # The change rolls the workload out, and the simulation may show a deeper dip.
-        return tuple(replace(dip, lowest=min(dip.lowest, effect.lowest.min)) for dip in estimated)
+        return tuple(deepened(dip, effect) for dip in estimated)
 
     @cached_property
     def _parts(self) -> list[tuple[str, Fix]]:
@@ -270,9 +277,7 @@ class WithChange(FixContext):
 
         # Any other risk has its own row on the result. So the outcome is withheld from
         # `describe_fix`, which would add the usual one.
-        candidate = with_harm_by_workload(
-            candidate.with_rows(*result_rows(tried)), tried, self._scope
-        )
+        candidate = with_harm_by_workload(candidate.with_rows(*result_rows(tried)), tried)
         fix = self._describe(candidate.with_trial(outcome=None, best_nodes=()))
         return replace(fix, trial=candidate.trial)
 

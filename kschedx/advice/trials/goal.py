@@ -229,7 +229,8 @@ class GoalSearch(RiskOfChange):
             fix = fix.marked_uncertain()
         if model is not None:
             fix = replace(fix, notes=model.notes, repairs_cause=model.repairs_cause)
-            fix = fix.with_price(dips=model.trial.price.dips)
+            price = model.trial.price
+            fix = fix.with_price(dips=price.dips, dips_covered_by_risks=price.dips_covered_by_risks)
         if self.rollout is None:
             fix = replace(fix, trial=fix.trial.with_baseline_effects(self.run.effects))
         if tried.owner != self.owner and tried.owner in self.run.world.target_workloads:

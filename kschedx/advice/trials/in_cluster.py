@@ -10,7 +10,7 @@ from kschedx.advice.repetition import Repetition
 from kschedx.advice.trials.outcomes import OutcomeSimulator
 from kschedx.advice.wording.fixes import describe_fix
 from kschedx.base.record import replace
-from kschedx.rows.outcomes import Dip
+from kschedx.rows.dips import all_dips
 from kschedx.rows.row import assumption_row
 
 _ASSUMES_ROOM: Final = replace(
@@ -38,7 +38,7 @@ class InCluster(FixContext):
         outcome = tested.outcome
         if outcome is None or outcome is fix.outcome:
             return tested
-        dips = tuple(Dip.all_of(outcome, self.scope, self.scope.outcome_without_fix))
+        dips = tuple(all_dips(outcome, self.scope.outcome_without_fix))
         return with_price(tested.with_price(dips=dips), self.scope)
 
     def repeat(self, fix: Fix) -> Repetition | None:

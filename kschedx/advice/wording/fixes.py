@@ -165,7 +165,7 @@ def _describe_manual_step(fix: Fix, step: ManualStep, scope: FixScope) -> Fix:
     If the step changes the pod template, the rows say what the restart costs.
     """
     restart = estimate_restart(fix.edits, scope) if step.changes_template else RestartPrice()
-    rows = *step.untested_rows, *_restart_rows(fix, restart), *fix.delivery.rows
+    rows = *step.untested_rows, *_restart_rows(fix, scope, restart), *fix.delivery.rows
     return fix.with_description(step.action, rows)
 
 
@@ -181,10 +181,10 @@ def _effect_rows(fix: Fix, scope: FixScope, restart: RestartPrice) -> Iterator[R
     if fix.outcome is None:
         yield from _unsimulated_rows(fix, scope)
         if not _goes_back_to_running_pods(fix):
-            yield from _restart_rows(fix, restart)
+            yield from _restart_rows(fix, scope, restart)
     elif fix.outcome.drain is not None:
         yield from drain_rows(fix.outcome, fix.outcome.drain, scope)
-        yield from _restart_rows(fix, restart)
+        yield from _restart_rows(fix, scope, restart)
     elif type(fix.edits[0]) is UndoRollout:
         yield from outcome_rows(fix.outcome, scope, RolloutAfterFix.BACK)
     else:
@@ -247,9 +247,9 @@ def _states_result(row: Row, fix: Fix) -> bool:
     return row.label is Label.RESULT and (row.is_from_simulation or not fix.is_simulated)
 
 
-def _restart_rows(fix: Fix, restart: RestartPrice) -> Iterator[Row]:
+def _restart_rows(fix: Fix, scope: FixScope, restart: RestartPrice) -> Iterator[Row]:
     """Yield the fix's temporary drops in Ready pods, or else that it starts a rollout."""
-    yield from (dip.row for dip in fix.trial.price.dips if dip.has_row)
+    yield from fix.trial.price.dip_rows(scope)
     is_restart_itself = any(isinstance(edit, RestartElsewhere) for edit in fix.edits)
     if restart.starts_rollout and not (fix.trial.price.dips or is_restart_itself):
         yield Row(Label.HARM, "starts a rollout, which replaces its running pods")

@@ -18,6 +18,7 @@ from kschedx.model.api.pod import Pod
 from kschedx.model.cluster.workloads.pod_workload import top_workload
 from kschedx.replay.simulate.effect import effects_worse_than
 from kschedx.replay.simulate.outcome import DrainEndState, Outcome, Stop, StopCode
+from kschedx.rows.dips import all_dips, dip_rows
 from kschedx.rows.effects import dip_clause
 from kschedx.rows.evictions import all_victims, describe_workloads, eviction_rows
 from kschedx.rows.losses import (
@@ -28,7 +29,6 @@ from kschedx.rows.losses import (
     lost_data_rows,
 )
 from kschedx.rows.outcomes import (
-    Dip,
     both_or_all,
     describe_added_nodes,
     describe_scheduled_pods,
@@ -177,7 +177,7 @@ def _pods_were_not_created(scope: FixScope) -> bool:
 def _harm_rows(outcome: Outcome, scope: FixScope) -> Iterator[Row]:
     """Yield the fix's costs: fewer Ready pods, evictions, Pending pods and stuck rollouts."""
     baseline = scope.outcome_without_fix
-    yield from (dip.row for dip in Dip.all_of(outcome, scope, baseline))
+    yield from dip_rows(all_dips(outcome, baseline), scope)
     if outcome.victims and baseline and baseline.harm_key == outcome.harm_key:
         yield Row(Label.NOTE, f"still {all_victims(outcome, scope)}, as without this fix")
     else:

@@ -38,8 +38,7 @@ from kschedx.model.cluster.workloads.use import MEASURED_RESOURCES, ContainerUse
 from kschedx.model.snapshot.snapshot import key_of
 from kschedx.replay.simulate.experiment import WantedOutcome
 from kschedx.replay.simulate.outcome import Outcome, StopCode
-from kschedx.rows.naming import Naming
-from kschedx.rows.outcomes import Dip
+from kschedx.rows.dips import own_dip
 from kschedx.rows.row import Label, Row
 
 
@@ -265,7 +264,7 @@ class UnusedRoom(Record):
             fix = fix.with_rows(Row(Label.NOTE, text))
         # A dip is a temporary drop in the neighbour's number of Ready pods.
         rollout = self._outcome(*self._as_changed_workload(edits))
-        dip = rollout and Dip.of(rollout, Naming(self.search.cluster, pod.namespace))
+        dip = rollout and own_dip(rollout)
         if rollout and dip and fix.outcome:
             own = (effect for effect in rollout.effects if effect.workload == rollout.workload)
             effects = *fix.outcome.effects, *(replace(each, is_change_target=False) for each in own)

@@ -35,9 +35,10 @@ from kschedx.replay.simulate.effect import Effect, harmed_effects
 from kschedx.replay.simulate.effect_reader import active_pods_of
 from kschedx.replay.simulate.live_pod import LivePod
 from kschedx.replay.simulate.rollout import SimulatedRollout
+from kschedx.rows.dips import dip_rows, own_dip
 from kschedx.rows.effects import has_table
 from kschedx.rows.naming import Naming
-from kschedx.rows.outcomes import Dip, describe_added_nodes
+from kschedx.rows.outcomes import describe_added_nodes
 from kschedx.rows.row import Label, Row
 
 
@@ -218,9 +219,9 @@ class RolloutSummarizer(Record, dict=True):
         lowest = effect.lowest.min
         is_same_in_all_orders = lowest == effect.lowest.max
         if is_same_in_all_orders and 0 < lowest < effect.after.min:
-            dip = Dip.of(replace(self.run.end_state, lowest_ready=lowest), self._naming)
+            dip = own_dip(replace(self.run.end_state, lowest_ready=lowest))
             if dip and not self.replicas_drop:
-                yield dip.row
+                yield from dip_rows([dip], self._naming)
 
     def _harm_rows(self) -> Iterator[Row]:
         """Yield rows on preempted and displaced pods, and on the risk of staying stuck."""
