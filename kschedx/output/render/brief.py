@@ -53,6 +53,7 @@ _MAX_COMMAND_LENGTH: Final = 1200
 _SENTENCE_TEMPLATES: Final = {
     "assumed": "This assumes that {}",
     "at-the-end": "At the end, {}",
+    "does-not-help": "It does not help to {}",
     "event": "The cluster has the {}",
     "held-by": "The budget allows no eviction, because {}",
     "if-it-were-tried": "If the scheduler tried the pod, it would stay Pending: {}",

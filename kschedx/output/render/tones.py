@@ -10,20 +10,11 @@ from typing import TYPE_CHECKING, Final
 
 from kschedx.changes.verdicts.risk import Verdict
 from kschedx.findings.findings import Severity
-from kschedx.output.reports.outcome_words import RolloutOutcome
 
 if TYPE_CHECKING:
     from kschedx.output.reports.check import CheckReport
 
 
-BY_ROLLOUT_OUTCOME: Final = {
-    RolloutOutcome.DEADLOCK: "wrong",
-    RolloutOutcome.AT_RISK: "waits",
-    RolloutOutcome.NOT_CHECKED: "waits",
-    RolloutOutcome.HELD: "waits",
-    RolloutOutcome.COMPLETES: "right",
-}
-"""The tone in which each outcome of a simulated rollout is shown."""
 BY_SEVERITY: Final = {Severity.ERROR: "wrong", Severity.WARNING: "waits", Severity.NOTE: "quiet"}
 """The tone in which each severity of a finding of `kschedx check` is shown."""
 

@@ -14,13 +14,7 @@ from kschedx.advice.fix import Fix
 from kschedx.advice.fixes import fix_by_number
 from kschedx.base.errors import KschedxError
 from kschedx.base.record import Record
-from kschedx.base.words import (
-    Paragraph,
-    as_sentence,
-    as_sentence_keeping_names,
-    inflect,
-    join_few_names,
-)
+from kschedx.base.words import as_sentence, as_sentence_keeping_names, inflect, join_few_names
 from kschedx.changes.scenarios.rollout.report import Search
 from kschedx.changes.verdicts.assessment import Assessment
 from kschedx.changes.verdicts.blamed_part import BlamedPart
@@ -79,14 +73,6 @@ class WhatIfReport(SimulationReport, kw_only=True):
         """The report's last line, which names the scheduler and the limits of the simulation."""
         limits = self.search.caveats if self.search else ()
         return " ".join((f"Simulated with {self.scheduler_name}.", *limits))
-
-    @property
-    def assumption_paragraphs(self) -> list[Paragraph]:
-        """Paragraphs on what the simulation assumes, and on the orders of events that it tried."""
-        paragraphs = [("Assumed", text) for text in self.assumptions]
-        if self.search:
-            paragraphs.append(("Simulated", self.search.message))
-        return paragraphs
 
     def fix(self, number: int) -> Fix:
         """Return the fix with this number. Raises KschedxError if there is none."""

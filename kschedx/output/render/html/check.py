@@ -13,8 +13,8 @@ from kschedx.output.render.html.card import render_card
 from kschedx.output.render.html.markup import Markup, concatenate, tag
 from kschedx.output.render.html.page import page, paragraphs, section, table
 from kschedx.output.reports.cards.card import Card, Tone
-from kschedx.output.reports.cards.check import problem_card
-from kschedx.output.reports.check import CheckReport, Problem
+from kschedx.output.reports.cards.check import all_notes, problem_card
+from kschedx.output.reports.check import CheckReport, Coverage, Problem
 
 _MAX_ROWS: Final = 500
 """Maximum number of problems on the page, and of objects in the table of one problem."""
@@ -27,7 +27,7 @@ def render_check(report: CheckReport, source: str) -> str:
         basis.append(as_sentence(report.cut_short_clause))
     omitted = len(report.problems) - _MAX_ROWS
     notes = [("Left out", line) for line in report.omission_notes]
-    notes += [("Note", note) for note in report.notes]
+    notes += [("Note", note) for note in all_notes(report)]
     return page(
         Card(
             verdict=report.message,
@@ -37,8 +37,15 @@ def render_check(report: CheckReport, source: str) -> str:
         *map(_problem_section, report.problems[:_MAX_ROWS]),
         tag("p", f"and {omitted} more, all in -o json", class_="quiet") if omitted > 0 else "",
         section("Notes", paragraphs(notes)),
+        _repository_section(report.coverage) if report.coverage else "",
         source=source,
     )
+
+
+def _repository_section(coverage: Coverage) -> Markup:
+    """Render whether each kustomization, chart, helmfile, release and application was checked."""
+    rows = [(str(part), part.state, part.reason) for part in coverage.parts]
+    return section(coverage.totals, table("Repository", ["part", "state", "why"], rows))
 
 
 def _problem_section(problem: Problem) -> Markup:

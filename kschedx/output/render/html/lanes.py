@@ -11,14 +11,11 @@ from math import log2
 from typing import Final
 
 from kschedx.base.record import Record, replace
-from kschedx.base.words import format_count, join_names
-from kschedx.changes.scenarios.drain.report import DrainEvent
-from kschedx.changes.scenarios.rollout.report import TimelineEntry
+from kschedx.base.words import join_names
 from kschedx.model.cluster.clock import Seconds
 from kschedx.output.render.html.markup import Markup, concatenate, swatch, tag
-from kschedx.output.render.html.page import render_omitted_count, table
+from kschedx.output.render.html.page import render_omitted_count
 
-_MAX_EVENTS: Final = 400
 _MAX_LANES: Final = 24
 _MAX_ROWS_PER_LANE: Final = 12
 """Maximum number of rows that the timeline uses for the pods of one node."""
@@ -269,19 +266,3 @@ def _natural_sort_key(name: str) -> tuple[str, int, str]:
     """Return a sort key that puts worker-2 before worker-10."""
     digits = name[len(name.rstrip("0123456789")) :]
     return name.removesuffix(digits), len(digits), name
-
-
-def event_table(
-    events: Sequence[DrainEvent | TimelineEntry], format_time: Callable[[Seconds], str]
-) -> Markup:
-    """Render the events as a collapsed table."""
-    rows = [
-        (f"t+{format_time(event.at_seconds)}", event.message, event.detail)
-        for event in events[:_MAX_EVENTS]
-    ]
-    if not rows:
-        return Markup()
-    omitted = len(events) - len(rows)
-    more = tag("p", f"... {omitted} more events, all in -o json", class_="quiet") if omitted else ""
-    events_table = table("Events", ["time", "event", "detail"], rows)
-    return tag("details", tag("summary", format_count(len(events), "event")), events_table, more)

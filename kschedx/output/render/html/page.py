@@ -2,7 +2,7 @@
 
 A page is a single file that needs no network: page.css and page.js are embedded in it. It begins
 with the report's "card", which is the short answer that a terminal shows. The helpers for sections,
-lists and tables return nothing for empty content, so that callers need not check for it.
+paragraphs and tables return nothing for empty content, so that callers need not check for it.
 """
 
 import base64
@@ -58,12 +58,6 @@ def render_omitted_count(count: int, noun: str) -> str:
     return tag("p", f"and {format_count(count, f'more {noun}')}", class_="quiet") if count else ""
 
 
-def bullets(lines: Iterable[str]) -> str:
-    """Render a list, or nothing if it is empty."""
-    items = [tag("li", line) for line in lines]
-    return tag("ul", *items) if items else ""
-
-
 def paragraphs(items: Iterable[Paragraph]) -> Markup:
     """Render (heading, text) pairs, each with its heading beside it; nothing if there are none.
 
@@ -99,10 +93,7 @@ def table(
     all_rows = list(rows)
     if not all_rows:
         return Markup()
-    kept_indexes = [0]
-    for index in range(1, len(columns)):
-        if any(row[index] for row in all_rows):
-            kept_indexes.append(index)
+    kept_indexes = [index for index in range(len(columns)) if any(row[index] for row in all_rows)]
 
     def css_class(index: int) -> str:
         return "number" if columns[index] in numbers else ""
@@ -115,8 +106,10 @@ def table(
             header_cells.append(tag("td"))
     body_rows = []
     for row in all_rows:
-        cells = [tag("td", row[index], class_=css_class(index)) for index in kept_indexes[1:]]
-        body_rows.append(tag("tr", tag("th", row[0], scope="row"), *cells))
+        cells = [tag("td", row[index], class_=css_class(index)) for index in kept_indexes]
+        if header := row[kept_indexes[0]]:
+            cells[0] = tag("th", header, scope="row", class_=css_class(kept_indexes[0]))
+        body_rows.append(tag("tr", *cells))
     head = tag("thead", tag("tr", *header_cells))
     # page.js lets the reader sort each table that has the class "sorts".
     return scrollable(caption, tag("table", head, tag("tbody", *body_rows), class_="sorts"))

@@ -1,15 +1,28 @@
-"""The entry point for `-o html`, which selects the renderer for the type of a report."""
+"""The entry point for `-o html`. A page is the card of a report, followed by its details."""
 
-from collections.abc import Callable, Mapping
-from typing import Any, Final
+from typing import Final
 
 from kschedx.output.render.html.check import render_check
-from kschedx.output.render.html.drain import render_drain
-from kschedx.output.render.html.pod_groups import render_group, render_queue
-from kschedx.output.render.html.preempt import render_preempt
-from kschedx.output.render.html.upgrade import render_rollout, render_rollouts
-from kschedx.output.render.html.what_if import render_what_if
-from kschedx.output.render.html.why import render_why
+from kschedx.output.render.html.details import MAX_CARDS, Layout, render_sections
+from kschedx.output.render.html.page import page
+from kschedx.output.reports.cards.card import Card
+from kschedx.output.reports.cards.drain import drain_card, drain_details
+from kschedx.output.reports.cards.pod_groups import (
+    group_card,
+    group_details,
+    queue_card,
+    queue_details,
+)
+from kschedx.output.reports.cards.preempt import preempt_card, preempt_details
+from kschedx.output.reports.cards.upgrade import (
+    rollout_card,
+    rollout_details,
+    rollout_list_card,
+    rollout_list_details,
+)
+from kschedx.output.reports.cards.what_if import what_if_card, what_if_details
+from kschedx.output.reports.cards.why import why_card
+from kschedx.output.reports.cards.why_details import why_details
 from kschedx.output.reports.check import CheckReport
 from kschedx.output.reports.drain import DrainReport
 from kschedx.output.reports.pod_groups import PodGroupReport, QueueReport
@@ -18,16 +31,10 @@ from kschedx.output.reports.upgrade import RolloutList, RolloutReport
 from kschedx.output.reports.what_if import WhatIfReport
 from kschedx.output.reports.why import WhyReport
 
-_RENDERERS: Final[Mapping[type, Callable[[Any, str], str]]] = {
-    CheckReport: render_check,
-    DrainReport: render_drain,
-    PodGroupReport: render_group,
-    PreemptReport: render_preempt,
-    QueueReport: render_queue,
-    RolloutList: render_rollouts,
-    RolloutReport: render_rollout,
-    WhyReport: render_why,
-}
+_MAX_NODE_NAMES: Final = 6_000
+"""Maximum number of node names on one page. It is divided among the explanations on the page."""
+_ROWS_PER_EXPLANATION: Final = 8
+"""Estimated number of rows in one explanation's table of nodes, among which its names divide."""
 
 
 def render_html(report: object, source: str = "") -> str:
@@ -35,7 +42,43 @@ def render_html(report: object, source: str = "") -> str:
 
     `source` names the input for the footer, such as "context prod" or "cluster.json".
     """
-    # WhatIfReport has several subclasses, which a lookup by exact type would miss.
-    if isinstance(report, WhatIfReport):
-        return render_what_if(report, source)
-    return _RENDERERS[type(report)](report, source)
+    if isinstance(report, CheckReport):
+        return render_check(report, source)
+    title = ""
+    max_names = _MAX_NODE_NAMES
+    if isinstance(report, RolloutReport | DrainReport):
+        title = report.title
+    elif isinstance(report, PreemptReport):
+        title = report.already_scheduled_note
+    elif isinstance(report, WhyReport):
+        # An overview with a single cause is replaced by the full answer for that cause.
+        report = report.report_to_show
+        if (count := len(report.shown_explanations)) > 1:
+            max_names //= _ROWS_PER_EXPLANATION * min(count, MAX_CARDS)
+    card = card_with_details(report)
+    details = render_sections(card.details, Layout(max_names=max_names))
+    return page(card, details, source=source, title=title)
+
+
+def card_with_details(report: object) -> Card:
+    """Return the short answer that a terminal shows, with all its details."""
+    match report:
+        case WhyReport():
+            card, details = why_card(report), why_details(report)
+        case PodGroupReport():
+            card, details = group_card(report), group_details(report)
+        case QueueReport():
+            card, details = queue_card(report, details=True), queue_details(report)
+        case PreemptReport():
+            card, details = preempt_card(report), preempt_details(report)
+        case RolloutReport():
+            card, details = rollout_card(report), rollout_details(report)
+        case RolloutList():
+            card, details = rollout_list_card(report), rollout_list_details(report)
+        case DrainReport():
+            card, details = drain_card(report), drain_details(report)
+        case WhatIfReport():
+            card, details = what_if_card(report), what_if_details(report)
+        case _:
+            raise NotImplementedError(type(report).__name__)
+    return card.with_details(details)

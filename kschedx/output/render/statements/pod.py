@@ -13,18 +13,22 @@ from collections.abc import Iterator, Sequence
 from typing import Final
 
 from kschedx.base.record import replace
-from kschedx.base.words import format_count
 from kschedx.diagnosis.leads.certainty import Certainty
 from kschedx.diagnosis.leads.lead import Lead
 from kschedx.diagnosis.topic import Topic
-from kschedx.model.cluster.wording.statements import Origin, StatementKind
-from kschedx.output.render.statements.statement import BriefStatement, as_fallback, row_statement
+from kschedx.model.cluster.wording.statements import StatementKind
+from kschedx.output.render.statements.statement import (
+    BriefStatement,
+    as_fallback,
+    detail_statements,
+    row_statement,
+)
+from kschedx.output.reports.cards.why_details import explanation_details
 from kschedx.output.reports.explanation import Explanation, ReportedDiagnosis
 from kschedx.rows.row import Label, Row
 
 RowStatements = Iterator[tuple[Row, BriefStatement]]
 """Pairs of a row and its statement. If a row occurs again, the later statement is used."""
-_MAX_BLOCKERS: Final = 6
 _DERIVED: Final = StatementKind.DERIVED
 
 
@@ -99,48 +103,11 @@ def pod_detail_statements(explanation: Explanation, proof: str) -> Iterator[Brie
     yield from diagnosis_statements(
         explanation.situation, explanation.diagnosis, f"{proof}/diagnosis"
     )
-    yield from _cause_statements(explanation, proof)
     yield from map(as_fallback, _remedy_statements(explanation, proof))
-    # The kubelet's and the scheduler's own words are quoted from the pod's status.
-    pod_status = Origin("Pod", explanation.pod.namespace, explanation.pod.name, "status")
-    # These paragraphs are on the pod's assigned or nominated node.
-    for topic, text in explanation.placement_paragraphs():
-        source = pod_status if topic is Topic.KUBELET else None
-        yield BriefStatement(topic.code, text, proof, source=source)
-    recorded_reasons = explanation.recorded.reasons if explanation.recorded else ()
-    for index, reason in enumerate(recorded_reasons):
-        subject = format_count(reason.nodes, "node") if reason.nodes else "the pod"
-        text = f"{subject}: {reason.message}"
-        yield BriefStatement(
-            "recorded-message", text, f"{proof}/recorded/reasons/{index}", source=pod_status
-        )
     for index, remark in enumerate(explanation.remarks):
         remark_proof = f"{proof}/remarks/{index}"
         yield as_fallback(BriefStatement(remark.code, remark.message, remark_proof, kind=_DERIVED))
-    for topic, text in explanation.detail_paragraphs():
-        # The remarks (DETAILS), preemption and the leads have been yielded above.
-        if topic not in (Topic.DETAILS, Topic.PREEMPTION, Topic.LEAD):
-            yield BriefStatement(topic.code, text, proof, is_fallback=topic is Topic.NOT_REPLAYED)
-    # For a pod that the scheduler skips, such as a gated one, this is the result if it were tried.
-    if explanation.otherwise is not None:
-        proof = f"{proof}/otherwise"
-        yield BriefStatement("if-it-were-tried", explanation.otherwise.diagnosis.reason, proof)
-        yield from _cause_statements(explanation.otherwise, proof)
-
-
-def _cause_statements(explanation: Explanation, proof: str) -> Iterator[BriefStatement]:
-    """Yield the causes that reject the pod before any node is checked, then those for nodes."""
-    for index, cause in enumerate(explanation.rejection):
-        yield BriefStatement(cause.code, cause.message, f"{proof}/rejection/{index}")
-    for index, blocker in enumerate(explanation.blockers[:_MAX_BLOCKERS]):
-        nodes = f"{len(blocker.nodes)} of {format_count(explanation.node_count, 'node')}"
-        # `checked` is false if kschedx could not check the rule behind the cause on any node.
-        verb = "rules out" if blocker.checked else "may rule out"
-        text = f"This {verb} {nodes} (closest: {blocker.nearest}): {blocker.subject}"
-        yield BriefStatement(blocker.cause.code, text, f"{proof}/blockers/{index}")
-    if omitted := explanation.blockers[_MAX_BLOCKERS:]:
-        more = format_count(len(omitted), "more cause")
-        yield BriefStatement("more-causes", more, f"{proof}/blockers")
+    yield from detail_statements(explanation_details(explanation, proof))
 
 
 def _remedy_statements(explanation: Explanation, proof: str) -> Iterator[BriefStatement]:

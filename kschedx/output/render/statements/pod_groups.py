@@ -9,13 +9,13 @@ from collections.abc import Iterator
 
 from kschedx.output.render.statements.statement import (
     BriefStatement,
+    detail_statements,
     fix_statements,
     outlook_statements,
-    paragraph_statements,
     row_statement,
     visible_rows,
 )
-from kschedx.output.reports.cards.pod_groups import group_card, queue_card
+from kschedx.output.reports.cards.pod_groups import group_card, group_details, queue_card
 from kschedx.output.reports.pod_groups import PodGroupReport, QueueReport
 
 
@@ -27,7 +27,7 @@ def group_statements(report: PodGroupReport) -> Iterator[BriefStatement]:
     )
     yield from outlook_statements("waiting", card, "/outlook")
     yield from fix_statements(card.what_to_do, "/fixes")
-    yield from paragraph_statements(report.group.paragraphs(), "/group")
+    yield from detail_statements(group_details(report))
 
 
 def queue_statements(report: QueueReport) -> Iterator[BriefStatement]:

@@ -7,39 +7,19 @@ code and proof.
 """
 
 from collections.abc import Iterator
-from typing import Final
 
-from kschedx.base.words import join_names
-from kschedx.diagnosis.topic import Topic
 from kschedx.output.render.statements.statement import (
     BriefStatement,
     as_fallback,
+    detail_statements,
     fix_statements,
     outlook_statements,
     row_statement,
     visible_rows,
 )
-from kschedx.output.reports.cards.preempt import preempt_card
+from kschedx.output.reports.cards.preempt import preempt_card, preempt_details
 from kschedx.output.reports.preempt import PreemptReport
 from kschedx.rows.row import Label
-
-_MAX_CANDIDATES: Final = 6
-_PROOF_BY_TOPIC: Final = {
-    Topic.NOT_CHECKED: "/unchecked",
-    Topic.TRIED: "/tried",
-    Topic.NO_HELP: "/notHelpful",
-    Topic.NO_VICTIMS: "/nothingToEvict",
-    Topic.STILL_REJECTED: "/stillRejected",
-    Topic.DECIDED_BY: "/candidates",
-    Topic.TIE: "/nominated",
-    Topic.OPEN: "/candidates",
-    Topic.THEN: "/evicted",
-    Topic.SHORTLIST: "/shortlist",
-    Topic.SCHEDULER: "/schedulerMessage",
-    Topic.IGNORED: "/unknownFields",
-    Topic.NOT_REPLAYED: "/notModelled",
-}
-"""For each topic of the report's paragraphs, the JSON Pointer to the data behind it."""
 
 
 def preemption_statements(report: PreemptReport) -> Iterator[BriefStatement]:
@@ -59,16 +39,7 @@ def preemption_statements(report: PreemptReport) -> Iterator[BriefStatement]:
     if report.diagnosis:
         yield as_fallback(BriefStatement("story", report.diagnosis, "/rows"))
 
-    # For a job that waits for Kueue, the victims are whole workloads.
-    for index, (priority, name, queue) in enumerate(report.evicted_workloads):
-        text = f"{name}, priority {priority}, in ClusterQueue {queue}"
-        yield BriefStatement("victim", text, f"/admission/evicts/{index}")
-    for index, candidate in enumerate(report.candidates[:_MAX_CANDIDATES]):
-        victims = join_names([victim.text for victim in candidate.victims])
-        text = f"{candidate.node}: evicts {victims}"
-        yield BriefStatement("candidate", text, f"/candidates/{index}")
-    for topic, text in (*report.dry_run_paragraphs(), *report.consequence_paragraphs()):
-        yield BriefStatement(topic.code, text, _PROOF_BY_TOPIC.get(topic, ""))
+    yield from detail_statements(preempt_details(report))
 
 
 def _victim_statements(report: PreemptReport) -> Iterator[BriefStatement]:

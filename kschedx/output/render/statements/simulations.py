@@ -16,6 +16,7 @@ from kschedx.changes.verdicts.assessment import Assessment
 from kschedx.output.render.statements.statement import (
     BriefStatement,
     as_fallback,
+    detail_statements,
     effect_statements,
     fix_statements,
     outlook_statements,
@@ -24,10 +25,15 @@ from kschedx.output.render.statements.statement import (
     visible_rows,
 )
 from kschedx.output.reports.cards.card import Card
-from kschedx.output.reports.cards.drain import drain_card
+from kschedx.output.reports.cards.drain import drain_card, drain_details
 from kschedx.output.reports.cards.fragile import workload_entry
-from kschedx.output.reports.cards.upgrade import rollout_card, rollout_list_card
-from kschedx.output.reports.cards.what_if import what_if_card
+from kschedx.output.reports.cards.upgrade import (
+    rollout_card,
+    rollout_details,
+    rollout_list_card,
+    rollout_list_details,
+)
+from kschedx.output.reports.cards.what_if import what_if_card, what_if_details
 from kschedx.output.reports.drain import DrainReport
 from kschedx.output.reports.outcome_words import DrainOutcome, RolloutOutcome, WhatIfOutcome
 from kschedx.output.reports.simulation import is_warning
@@ -51,6 +57,7 @@ def rollout_list_statements(report: RolloutList) -> Iterator[BriefStatement]:
     yield from outlook_statements("note", card, "/rollouts")
     yield from _detail_warning_statements(card.rows)
     yield BriefStatement("note", report.footer, "/rollouts")
+    yield from detail_statements(rollout_list_details(report))
 
 
 def rollout_statements(report: RolloutReport) -> Iterator[BriefStatement]:
@@ -59,12 +66,7 @@ def rollout_statements(report: RolloutReport) -> Iterator[BriefStatement]:
     outcome = RolloutOutcome.of(report.outcome)
     yield from _card_statements(rollout_card(report), outcome, report.effects)
     yield BriefStatement("note", report.title, "/change")
-    yield from text_statements("at-the-end", report.ending_sentences, "/worst")
-    for index, failed in enumerate(report.failed_edits):
-        text = f"It does not help to {failed.message}: {failed.reason}"
-        yield BriefStatement("does-not-help", text, f"/failedEdits/{index}")
-    yield from text_statements("assumed", report.assumptions, "/assumptions")
-    yield BriefStatement("simulated", report.search_summary, "/search")
+    yield from detail_statements(rollout_details(report))
     yield BriefStatement(
         "note", f"the controller was {report.controller_basis.phrase}", "/controllerBasis"
     )
@@ -75,9 +77,7 @@ def drain_statements(report: DrainReport) -> Iterator[BriefStatement]:
     yield from _risk_statements(report.assessment)
     outcome = DrainOutcome.of(report.outcome)
     yield from _card_statements(drain_card(report, details=True), outcome, report.effects)
-    yield from text_statements("held-by", report.worst.held_by, "/worst/blocked")
-    yield from text_statements("assumed", report.assumptions, "/assumptions")
-    yield BriefStatement("simulated", report.search.message, "/search")
+    yield from detail_statements(drain_details(report))
 
 
 def what_if_statements(report: WhatIfReport) -> Iterator[BriefStatement]:
@@ -91,7 +91,9 @@ def what_if_statements(report: WhatIfReport) -> Iterator[BriefStatement]:
         card = replace(card, what_to_do=replace(card.what_to_do, fixes=fixes))
     yield from _risk_statements(report.assessment)
     yield from _card_statements(card, WhatIfOutcome.of(report.outcome), report.effects, "/rows")
-    yield from text_statements("assumed", report.assumptions, "/assumptions")
+    # A script repeats the assumptions of its rollout and of its drain.
+    details = detail_statements(what_if_details(report))
+    yield from {(detail.code, detail.text): detail for detail in details}.values()
 
 
 def _case_statements(report: NodeCaseList) -> Iterator[BriefStatement]:

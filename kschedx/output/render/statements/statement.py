@@ -11,9 +11,9 @@ from typing import Final
 
 from kschedx.advice.fix import Fix
 from kschedx.base.record import Record, replace
-from kschedx.diagnosis.topic import TopicParagraph
 from kschedx.model.cluster.wording.statements import Origin, StatementKind
 from kschedx.output.reports.cards.card import Card, WhatToDo
+from kschedx.output.reports.cards.details import Block, Bullets, Line, Paragraphs, Section
 from kschedx.replay.simulate.effect import Effect
 from kschedx.rows.effects import effect_sentence
 from kschedx.rows.row import Label, Row
@@ -120,11 +120,25 @@ def fix_statements(
         yield BriefStatement("avoid", warning, proof)
 
 
-def paragraph_statements(
-    paragraphs: Iterable[TopicParagraph], proof: str
-) -> Iterator[BriefStatement]:
-    """Return a statement for each paragraph, with the code of its topic."""
-    return (BriefStatement(topic.code, text, proof) for topic, text in paragraphs)
+def detail_statements(blocks: Iterable[Block]) -> Iterator[BriefStatement]:
+    """Yield a statement for each line of a card's details that has a code.
+
+    An agent gets no tables, timelines or drawings, but the sentences that sum them up.
+    """
+    for line in _lines_of(blocks):
+        if line.code:
+            yield BriefStatement(
+                line.code, line.text, line.proof, source=line.source, is_fallback=line.is_fallback
+            )
+
+
+def _lines_of(blocks: Iterable[Block]) -> Iterator[Line]:
+    for block in blocks:
+        if isinstance(block, Section):
+            yield from block.sentences
+            yield from _lines_of(block.blocks)
+        elif isinstance(block, Paragraphs | Bullets):
+            yield from block.items
 
 
 def text_statements(code: str, texts: Iterable[str], proof: str) -> Iterator[BriefStatement]:

@@ -26,18 +26,18 @@ from kschedx.output.render.statements.pod import (
 from kschedx.output.render.statements.statement import (
     BriefStatement,
     as_fallback,
+    detail_statements,
     effect_statements,
     fix_statements,
-    paragraph_statements,
     row_statement,
     statement_for_fix,
     visible_rows,
 )
 from kschedx.output.reports.cards.card import Card, WhatToDo
 from kschedx.output.reports.cards.why import why_card
+from kschedx.output.reports.cards.why_details import one_node_details
 from kschedx.output.reports.cards.why_rows import other_pod_rows, workload_rows
 from kschedx.output.reports.explanation import ExplainedWorkload, Explanation
-from kschedx.output.reports.node_results import PodOnNode
 from kschedx.output.reports.overview import OverviewRow
 from kschedx.output.reports.why import WhyReport, workload_headline
 from kschedx.rows.row import Label, Row
@@ -67,7 +67,7 @@ def why_statements(report: WhyReport) -> Iterator[BriefStatement]:
     yield from _also_reported_statements(report)
     yield from map(as_fallback, summaries.values())
     if report.node is not None:  # the user has asked about one node
-        yield from _node_statements(report.node)
+        yield from detail_statements(one_node_details(report.node))
     elif pod is not None:
         yield from pod_detail_statements(pod, _pointer_to(pod, report))
     card_rows = visible_rows(card.rows)
@@ -296,13 +296,3 @@ def _also_reported_statements(report: WhyReport) -> Iterator[BriefStatement]:
     if omitted := len(also_reported.items[_MAX_REPORTS:]) + len(also_reported.earlier):
         text = f"The proof has {format_count(omitted, 'further report')}."
         yield BriefStatement("more-reported", text, "/alsoReported")
-
-
-def _node_statements(node: PodOnNode) -> Iterator[BriefStatement]:
-    """Yield the result for the one node that the user has named, with each cause on it."""
-    yield BriefStatement("one-node", node.message, "/node")
-    for index, rule in enumerate(node.rules):
-        for cause in rule.causes:
-            text = f"The rule {rule.plugin} finds this on the node: {cause.message}"
-            yield BriefStatement(cause.code, text, f"/node/rules/{index}")
-    yield from paragraph_statements(node.paragraphs(), "/node")

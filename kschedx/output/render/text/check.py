@@ -15,7 +15,7 @@ from typing import Final
 from rich.cells import cell_len
 
 from kschedx.base.words import as_sentence, join_few_names, join_names
-from kschedx.changes.verdicts.assumption import assumption_rows, summary_rows
+from kschedx.changes.verdicts.assumption import summary_rows
 from kschedx.findings.findings import Severity
 from kschedx.model.snapshot.field_path import ManifestField
 from kschedx.output.render import tones
@@ -27,6 +27,7 @@ from kschedx.output.render.text.card import (
 )
 from kschedx.output.render.text.page import PIPE_WIDTH, Page, Style, wrap
 from kschedx.output.reports.cards.check import (
+    all_notes,
     group_similar_notes,
     problem_card,
     summary_card,
@@ -88,9 +89,7 @@ def _write_notes(page: Page, report: CheckReport, *, shows_everything: bool) -> 
     --base have too.
     """
     if shows_everything:
-        notes = list(report.notes)
-        notes += [f"it assumes {row.text}" for row in assumption_rows(report.assumptions)]
-        notes += [f"as in the base, {message}" for message in report.base_finding_messages]
+        notes = list(all_notes(report))
     else:
         notes = [note for note in report.notes if note not in report.minor_notes]
         unread = [assumption for assumption in report.assumptions if assumption.is_unread]

@@ -254,7 +254,7 @@ class Page:
         """Write (heading, text) pairs in two columns. A repeated heading is shown only once."""
         from rich.text import Text
 
-        grid = _grid()
+        grid = new_grid()
         grid.add_column(no_wrap=True)
         grid.add_column(overflow="fold")
         previous_heading = ""
@@ -273,27 +273,6 @@ class Page:
             self.blank_line()
             self.paragraphs(paragraphs)
 
-    def timeline(self, events: Sequence[tuple[str, str, str]], *, max_events: int) -> None:
-        """Write a timeline of events, each given as (time, message, detail).
-
-        If there are more than `max_events`, those in the middle are omitted.
-        """
-        if not events:
-            return
-        grid = _grid()
-        grid.add_column(justify="right", style="quiet", no_wrap=True)
-        grid.add_column(overflow="fold")
-        grid.add_column(overflow="fold", style="quiet")
-        omitted_count = max(0, len(events) - max_events)
-        leading_count = max_events // 2 if omitted_count else len(events)
-        for when, message, detail in events[:leading_count]:
-            grid.add_row(f"t+{when}", message, detail)
-        if omitted_count:
-            grid.add_row("", f"... {omitted_count} more events, all in -o json", "")
-        for when, message, detail in events[leading_count + omitted_count :]:
-            grid.add_row(f"t+{when}", message, detail)
-        self.write(grid, indent=2)
-
     def text(self) -> str:
         """Return the page's text, with trailing spaces and control characters removed."""
         lines = (line.rstrip() for line in self._file.getvalue().split("\n"))
@@ -302,7 +281,7 @@ class Page:
         return text.translate(_ASCII_REPLACEMENTS) if self.style.ascii_only else text
 
 
-def _grid() -> Table:
+def new_grid() -> Table:
     """Create a table without headers or borders, which only aligns its columns."""
     from rich.table import Table
 

@@ -97,7 +97,7 @@ def _quota_row(quota: FlavorQuota) -> tuple[str, ...]:
     )
 
 
-def write_queue_resources(page: Page, queue: QueueRow, *, indent: int) -> None:
+def _write_queue_resources(page: Page, queue: QueueRow, *, indent: int) -> None:
     """Write the table of one Volcano queue's resources."""
     rows = new_table(["resource", *_AMOUNT_COLUMNS], right=_AMOUNT_COLUMNS)
     rows.add_row(*_resource_cells(queue))
@@ -114,7 +114,7 @@ def _write_queues_separately(page: Page, report: QueuesReport) -> None:
         line.append(f"  weight {queue.weight}, {group_counts}", style="quiet")
         page.write(line, indent=2)
         if queue.resources:
-            write_queue_resources(page, queue, indent=4)
+            _write_queue_resources(page, queue, indent=4)
 
 
 def _name_with_state(queue: QueueRow) -> str:

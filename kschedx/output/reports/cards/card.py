@@ -6,7 +6,8 @@ Whatever is marked `is_detail` appears only with --details. docs/reference/answe
 """
 
 import enum
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
+from typing import TYPE_CHECKING
 
 from kschedx.advice.fix import Fix
 from kschedx.advice.fixes import Fixes
@@ -16,6 +17,9 @@ from kschedx.output.reports.victim_table import VictimTable
 from kschedx.rows.effects import EffectTable
 from kschedx.rows.row import Row
 
+if TYPE_CHECKING:  # a short answer does not load it
+    from kschedx.output.reports.cards.details import Section
+
 
 class Tone(enum.StrEnum):
     """How good or bad a verdict is. Each value names the style that colours the verdict."""
@@ -24,6 +28,7 @@ class Tone(enum.StrEnum):
     WAITS = "waits"
     RIGHT = "right"
     NEUTRAL = "headline"
+    QUIET = "quiet"
 
 
 class CardEntry(Record):
@@ -147,3 +152,9 @@ class Card(Record, kw_only=True):
     next_question: NextQuestion | None = None
     footer_sentences: tuple[str, ...] = ()
     """Sentences on versions and on the limits of the searches, for --details."""
+    details: tuple[Section, ...] = ()
+    """The evidence that follows the card. It is built only for an output that shows it."""
+
+    def with_details(self, sections: Iterable[Section]) -> Card:
+        """Return the card with those of the sections that have something to say."""
+        return replace(self, details=tuple(section for section in sections if not section.is_empty))

@@ -10,9 +10,10 @@ from typing import Final
 
 from kschedx.advice.fixes import Fixes
 from kschedx.base.words import join_few_names
+from kschedx.changes.verdicts.assumption import assumption_rows
 from kschedx.findings.findings import Severity
 from kschedx.output.reports.cards.card import Card, Tone, WhatToDo
-from kschedx.output.reports.check import Problem
+from kschedx.output.reports.check import CheckReport, Problem
 from kschedx.rows.row import Label
 
 _TONES: Final = {
@@ -78,3 +79,10 @@ def problem_card(problem: Problem) -> Card:
         outlook=problem.outlook,
         what_to_do=WhatToDo(fixes, is_fix_needed=False, has_fix_option=False),
     )
+
+
+def all_notes(report: CheckReport) -> Iterator[str]:
+    """Yield the notes for --details and for a page, with the assumptions and the old findings."""
+    yield from report.notes
+    yield from (f"it assumes {row.text}" for row in assumption_rows(report.assumptions))
+    yield from (f"as in the base, {message}" for message in report.base_finding_messages)

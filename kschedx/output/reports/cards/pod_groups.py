@@ -4,12 +4,23 @@ A "card" is an answer as people read it, in any output format: a verdict, labell
 Its "tone" gives the verdict its colour.
 """
 
+from collections.abc import Iterator
 from typing import Final
 
-from kschedx.base.words import format_count
-from kschedx.diagnosis.gangs import GroupState
+from kschedx.base.words import format_count, inflect
+from kschedx.diagnosis.gangs import GroupExplanation, GroupState
 from kschedx.output.reports.cards.card import Card, CardEntry, NextQuestion, Tone, WhatToDo
+from kschedx.output.reports.cards.details import (
+    Line,
+    Paragraphs,
+    Section,
+    Table,
+    and_more,
+    labelled,
+    section,
+)
 from kschedx.output.reports.pod_groups import PodGroupReport, QueueReport
+from kschedx.output.reports.queues import QueueRow
 
 _MAX_ENTRIES: Final = 8
 _TONES: Final = {
@@ -62,3 +73,43 @@ def queue_card(report: QueueReport, *, details: bool = False) -> Card:
         next_question=next_question,
         footer_sentences=report.footer_sentences,
     )
+
+
+def group_details(report: PodGroupReport) -> Iterator[Section]:
+    """Yield the resources of a PodGroup's queue, and why each of its pods waits."""
+    if report.queue is not None:
+        yield _queue_section(report.queue)
+    yield from _member_sections(report.group)
+    lines = [Line(text, topic.code, "/group", topic) for topic, text in report.group.paragraphs()]
+    yield section(Paragraphs(lines), name="Details")
+    yield section(labelled(("Note", note) for note in report.notes), name="Notes")
+
+
+def queue_details(report: QueueReport) -> Iterator[Section]:
+    """Yield the resources of a queue, and the notes."""
+    yield _queue_section(report.queue)
+    yield section(labelled(("Note", note) for note in report.notes), name="Notes")
+
+
+def _queue_section(queue: QueueRow) -> Section:
+    columns = ["resource", "deserved", "allocated", "requested", "at most"]
+    rows = [(name, *resource.cells(name)) for name, resource in queue.resources.items()]
+    group_counts = f"{queue.running} running, {queue.waiting} waiting, {queue.pending} pending"
+    return Section(
+        heading=f"Queue {queue.name}",
+        summary=f"weight {queue.weight}; PodGroups: {group_counts}",
+        blocks=[Table(rows, columns=columns, numbers=columns[1:])],
+    )
+
+
+def _member_sections(group: GroupExplanation) -> Iterator[Section]:
+    """Yield how many pods of the PodGroup have a place, and the results for its pending pods."""
+    rows = list(group.members_by_reason())
+    if not rows:
+        return
+    placed_pods = f"{group.placed_count} of {format_count(group.pod_count, 'pod')}"
+    summary = f"{placed_pods} {inflect(group.placed_count, 'has', 'have')} a place"
+    if group.min_member > 1:
+        summary += f", {group.min_member} must start together"
+    table = Table(rows, _MAX_ENTRIES, and_more("cause"), columns=["pod", "why"], needs_header=False)
+    yield Section(heading="Members", summary=summary, blocks=[table])

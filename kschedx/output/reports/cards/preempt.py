@@ -5,15 +5,47 @@ and fixes. A row that is a "detail" appears only with --details. To "replay" the
 is to compute what the real one would decide.
 """
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
+from typing import Final
 
 from kschedx.advice.edits.priority import RaisePriority
 from kschedx.advice.fix import Fix
 from kschedx.base.record import replace
-from kschedx.base.words import MAX_NAMES_LISTED, inflect, join_all, join_few_names
+from kschedx.base.words import MAX_NAMES_LISTED, inflect, join_all, join_few_names, join_names
+from kschedx.diagnosis.topic import Topic, TopicParagraph
 from kschedx.output.reports.cards.card import Card, Tone, WhatToDo
+from kschedx.output.reports.cards.details import (
+    Bullets,
+    Line,
+    Paragraphs,
+    Section,
+    Table,
+    and_more,
+    section,
+)
 from kschedx.output.reports.preempt import PreemptReport
+from kschedx.output.reports.preempt_dry_run import COMPARISON_HEADING, CRITERIA_HEADERS
 from kschedx.rows.row import Label, Row, in_label_order
+
+_MAX_CANDIDATES: Final = 8
+_MAX_CANDIDATE_SENTENCES: Final = 6
+_MAX_VICTIMS: Final = 12
+_PROOF_BY_TOPIC: Final = {
+    Topic.NOT_CHECKED: "/unchecked",
+    Topic.TRIED: "/tried",
+    Topic.NO_HELP: "/notHelpful",
+    Topic.NO_VICTIMS: "/nothingToEvict",
+    Topic.STILL_REJECTED: "/stillRejected",
+    Topic.DECIDED_BY: "/candidates",
+    Topic.TIE: "/nominated",
+    Topic.OPEN: "/candidates",
+    Topic.THEN: "/evicted",
+    Topic.SHORTLIST: "/shortlist",
+    Topic.SCHEDULER: "/schedulerMessage",
+    Topic.IGNORED: "/unknownFields",
+    Topic.NOT_REPLAYED: "/notModelled",
+}
+"""For each topic of the report's paragraphs, the JSON Pointer to the data behind it."""
 
 
 def preempt_card(report: PreemptReport) -> Card:
@@ -76,3 +108,53 @@ def _describe_replay(report: PreemptReport) -> str:
         return "Kueue was not replayed."
     and_scheduler = f" and {report.scheduler_name}" if admission.was_scheduler_replayed else ""
     return f"Replayed with {admission.replayed_with}{and_scheduler}."
+
+
+def preempt_details(report: PreemptReport) -> Iterator[Section]:
+    """Yield Kueue's evictions, the scheduler's dry run, and what follows from it.
+
+    As in kube-scheduler, a "candidate" is a node on which the pod would fit after evictions.
+    """
+    evicted = report.evicted_workloads  # for a job that waits for Kueue, whole workloads go
+    sentences = []
+    for index, (priority, name, queue) in enumerate(evicted):
+        text = f"{name}, priority {priority}, in ClusterQueue {queue}"
+        sentences.append(Line(text, "victim", f"/admission/evicts/{index}"))
+    table = Table(evicted, columns=["priority", "evicted", "ClusterQueue"], numbers=["priority"])
+    yield Section(name="Evicted", blocks=[table], sentences=sentences)
+    yield section(_paragraphs(report.dry_run_paragraphs()), name="Dry run")
+    yield _candidate_section(report)
+    if len(report.candidates) > 1:
+        rows = [(item.node, *report.criteria_values(item)) for item in report.candidates]
+        columns = ["node", *CRITERIA_HEADERS]
+        # The table of candidates has counted those that are omitted.
+        table = Table(rows, _MAX_CANDIDATES, lambda _: "", columns=columns, numbers=columns[1:])
+        yield section(table, heading=COMPARISON_HEADING)
+    yield section(_paragraphs(report.consequence_paragraphs()), name="What follows")
+
+
+def _paragraphs(paragraphs: Iterable[TopicParagraph]) -> Paragraphs:
+    lines = [
+        Line(text, topic.code, _PROOF_BY_TOPIC.get(topic, ""), topic) for topic, text in paragraphs
+    ]
+    return Paragraphs(lines)
+
+
+def _candidate_section(report: PreemptReport) -> Section:
+    """Return the candidate nodes, the best first, with the pods that are evicted on each."""
+    rows, sentences = [], []
+    for index, candidate in enumerate(report.candidates):
+        node = Line(candidate.node, tone=Tone.NEUTRAL if candidate.chosen else None)
+        texts = [victim.text for victim in candidate.victims]
+        victims = Bullets([*map(Line, texts)], _MAX_VICTIMS, and_more("pod"))
+        violations = str(candidate.violations) if report.budgets_read else "not known"
+        spared = join_names([pod.key for pod in candidate.spared])
+        rows.append((str(index + 1), node, victims, violations, spared))
+        text = f"{candidate.node}: evicts {join_names(texts)}"
+        sentences.append(Line(text, "candidate", f"/candidates/{index}"))
+    columns = ["", "node", "evicts", "PDB violations", "spared"]
+    table = Table(
+        rows, _MAX_CANDIDATES, and_more("candidate"), columns=columns, numbers=["PDB violations"]
+    )
+    sentences = sentences[:_MAX_CANDIDATE_SENTENCES]
+    return Section(name="Candidates", blocks=[table], sentences=sentences)

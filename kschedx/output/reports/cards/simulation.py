@@ -1,14 +1,16 @@
-"""Chooses the colour of the verdict on a simulated change, such as a rollout or a drain.
+"""Builds what the cards of all simulated changes share, such as those of rollouts and drains.
 
 The change's "assessment" lists its risks and doubts, and sums them up in a verdict such as "OK" or
 "Stuck". A `Tone` stands for the colour in which that verdict is shown.
 """
 
+from collections.abc import Iterable
 from typing import Final
 
 from kschedx.changes.verdicts.assessment import Assessment
 from kschedx.changes.verdicts.risk import Verdict
 from kschedx.output.reports.cards.card import Tone
+from kschedx.output.reports.cards.details import Line, Paragraphs, Section, section
 
 _TONES: Final = {
     Verdict.OK: Tone.RIGHT,
@@ -20,3 +22,14 @@ _TONES: Final = {
 def tone_of(assessment: Assessment) -> Tone:
     """Return how good or bad the assessment's verdict is. Verdicts not in `_TONES` are bad."""
     return _TONES.get(assessment.verdict, Tone.WRONG)
+
+
+def method_section(assumptions: Iterable[str], search: str = "", proof: str = "") -> Section:
+    """Return the details on what a simulation assumes, and on the orders of events that it tried.
+
+    `proof` is the JSON Pointer to the simulation's report, which is empty at the top level.
+    """
+    lines = [Line(text, "assumed", f"{proof}/assumptions", "Assumed") for text in assumptions]
+    if search:
+        lines.append(Line(search, "simulated", f"{proof}/search", "Simulated"))
+    return section(Paragraphs(lines), name="How this was found")

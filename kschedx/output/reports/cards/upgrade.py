@@ -6,18 +6,35 @@ workloads either change `together`, as in one deploy, or each is restarted on it
 """
 
 from collections import Counter
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from typing import Final
 
 from kschedx.advice.edits.deletions import RecreatePods
 from kschedx.advice.fixes import Fixes
-from kschedx.base.words import inflect, join_all, join_few_names
+from kschedx.base.words import format_count, inflect, join_all, join_few_names
+from kschedx.changes.scenarios.rollout.report import PolicyOutcome
 from kschedx.changes.verdicts.assessment import if_doubts_are_harmless
 from kschedx.changes.verdicts.risk import ChangeOutcome
-from kschedx.model.cluster.clock import format_duration
+from kschedx.model.cluster.clock import format_duration, format_time
 from kschedx.model.cluster.wording.printed_commands import kschedx
-from kschedx.output.reports.cards.card import Card, CardEntry, NextQuestion, TimelineEvent, WhatToDo
-from kschedx.output.reports.cards.simulation import tone_of
+from kschedx.output.reports.cards.card import (
+    Card,
+    CardEntry,
+    NextQuestion,
+    TimelineEvent,
+    Tone,
+    WhatToDo,
+)
+from kschedx.output.reports.cards.details import (
+    Bullets,
+    Line,
+    Paragraphs,
+    Section,
+    Table,
+    Timeline,
+    section,
+)
+from kschedx.output.reports.cards.simulation import method_section, tone_of
 from kschedx.output.reports.outcome_words import RolloutOutcome
 from kschedx.output.reports.upgrade import RolloutList, RolloutReport, RolloutSummary
 from kschedx.replay.simulate.effect import harmed_effects
@@ -25,6 +42,8 @@ from kschedx.rows.effects import effect_table
 from kschedx.rows.row import Label, Row, in_label_order
 
 _MAX_ENTRIES: Final = 8
+_MAX_EVENTS: Final = 40
+_OUTCOME_TONES: Final = {RolloutOutcome.DEADLOCK: Tone.WRONG, RolloutOutcome.COMPLETES: Tone.RIGHT}
 
 
 def rollout_card(report: RolloutReport) -> Card:
@@ -71,6 +90,59 @@ def _describe_duration(report: RolloutReport) -> Iterator[str]:
     """
     if report.outcome is ChangeOutcome.COMPLETES and not report.assumes_long_grace_period:
         yield f"In the simulation, it takes {format_duration(report.worst.seconds)}."
+
+
+def rollout_details(report: RolloutReport, proof: str = "") -> Iterator[Section]:
+    """Yield the timelines of a rollout, and the changes that were tried and do not help.
+
+    `proof` is the JSON Pointer to the report, which is empty at the top level.
+    """
+    run = report.worst
+    ending = {text: Line(text) for text in (run.reason, *run.not_checked) if text}
+    ending |= {text: Line(text, "at-the-end", f"{proof}/worst") for text in report.ending_sentences}
+    timeline = Timeline(run, run.timeline, _MAX_EVENTS, format_time)
+    yield section(timeline, Bullets([*ending.values()]), heading=report.title, name="What happens")
+    if report.best is not None:  # the problem depends on timing, and this run is without it
+        events = report.differing_best_case_events()
+        timeline = Timeline(report.best, events, _MAX_EVENTS, format_time)
+        yield section(timeline, heading=report.best_case_heading)
+    # A script numbers its fixes in its own way.
+    for number, fixed_run in enumerate(() if proof else report.with_fixes, start=1):
+        if fixed_run != run:  # a fix that is not simulated has the run without it
+            timeline = Timeline(fixed_run, fixed_run.timeline, _MAX_EVENTS, format_time)
+            name = f"What happens with fix {number}"
+            yield Section(name=name, blocks=[timeline], is_page_only=True)
+    if report.policies:
+        yield _policy_section(report.policies)
+    failed_edits = [
+        Line(f"{edit.message}: {edit.reason}", "does-not-help", f"{proof}/failedEdits/{index}")
+        for index, edit in enumerate(report.failed_edits)
+    ]
+    yield section(Bullets(failed_edits), heading="What would not help (each simulated)")
+    yield method_section(report.assumptions, report.search_summary, proof)
+
+
+def _policy_section(policies: Sequence[PolicyOutcome]) -> Section:
+    """Return how the rollout ends with the real scheduler, which is first, and with variants."""
+    today, *proposals = policies
+    names_by_reason: dict[str, list[str]] = {}
+    for proposal in proposals:
+        if proposal.reason not in ("", today.reason):  # the verdict has today's reason already
+            names_by_reason.setdefault(proposal.reason, []).append(proposal.policy)
+    table = Table(
+        [("outcome", *(_outcome_cell(policy.outcome) for policy in policies))],
+        columns=["", *(policy.policy for policy in policies)],
+        footnotes=[f"{', '.join(names)}: {reason}" for reason, names in names_by_reason.items()],
+    )
+    heading = "Would another scheduling queue help? (hold and reserve are not in Kubernetes)"
+    return section(table, heading=heading)
+
+
+def _outcome_cell(outcome: ChangeOutcome | None) -> Line:
+    if outcome is None:
+        return Line("does not apply", tone=Tone.QUIET)
+    word = RolloutOutcome.of(outcome)
+    return Line(word.value, tone=_OUTCOME_TONES.get(word, Tone.WAITS))
 
 
 def rollout_list_card(report: RolloutList, *, details: bool = False) -> Card:
@@ -165,3 +237,20 @@ def _describe_added_node(report: RolloutList) -> Iterator[str]:
     )
     verb = inflect(helped_count, "completes", "complete")
     yield f"If you {action}, {subject} {verb} (simulated)."
+
+
+def rollout_list_details(report: RolloutList) -> Iterator[Section]:
+    """Yield a row for each rollout, which added node helps, and the assumptions."""
+    rows = []
+    for rollout in report.rollouts:
+        step = f"{rollout.step}/{rollout.steps}" if rollout.outcome.is_problem else ""
+        outcome = _outcome_cell(rollout.outcome)
+        rows.append((str(rollout.workload), outcome, step, rollout.cause, rollout.details))
+    table = Table(rows, columns=["workload", "outcome", "step", "why", "details"])
+    yield Section(name="Workloads", blocks=[table], is_page_only=True)  # the entries have it
+    helped = [
+        Line(f"{added_node}: {format_count(count, 'rollout') if count else 'none'}")
+        for added_node, count in report.room.items()
+    ]
+    yield section(Paragraphs(helped), heading="Rollouts that complete with one more node")
+    yield method_section(report.assumptions)

@@ -5,13 +5,16 @@ option `--each` (every node in turn). A "card" is an answer as people read it, i
 a verdict, labelled facts, a table of the effects on Ready pods, and fixes.
 """
 
+from collections.abc import Iterator
+
 from kschedx.advice.fixes import Fixes
 from kschedx.base.record import replace
 from kschedx.output.reports.cards.card import Card, WhatToDo
-from kschedx.output.reports.cards.drain import drain_card
+from kschedx.output.reports.cards.details import Section, bullets, section
+from kschedx.output.reports.cards.drain import drain_card, drain_details
 from kschedx.output.reports.cards.fragile import fragile_entries
-from kschedx.output.reports.cards.simulation import tone_of
-from kschedx.output.reports.cards.upgrade import rollout_card
+from kschedx.output.reports.cards.simulation import method_section, tone_of
+from kschedx.output.reports.cards.upgrade import rollout_card, rollout_details
 from kschedx.output.reports.what_if import NodeCaseList, ScriptReport, WhatIfReport
 from kschedx.rows.effects import effect_table
 
@@ -57,3 +60,14 @@ def _with_timeline(card: Card, report: ScriptReport, *, details: bool) -> Card:
         timeline=inner_card.timeline,
         what_to_do=inner_to_do if has_same_fixes else card.what_to_do,
     )
+
+
+def what_if_details(report: WhatIfReport) -> Iterator[Section]:
+    """Yield the outcome of each command of a script, its rollout and drain, and the assumptions."""
+    if isinstance(report, ScriptReport):
+        yield section(bullets(command.message for command in report.commands), heading="Commands")
+        if report.rollout is not None:
+            yield from rollout_details(report.rollout, "/rollout")
+        if report.drain is not None:
+            yield from drain_details(report.drain, "/drain")
+    yield method_section(report.assumptions, report.search.message if report.search else "")

@@ -1,0 +1,121 @@
+"""The details of a card are built once, and every format has each of their sections."""
+
+import json
+import shlex
+from contextlib import redirect_stdout
+from io import StringIO
+from pathlib import Path
+
+import pytest
+
+from kschedx.cli.main import run
+from kschedx.output.render import text
+from kschedx.output.render.brief import render_proof
+from kschedx.output.render.html import report as html_report
+from kschedx.output.render.html.details import Layout, render_sections
+from kschedx.output.render.statements.statement import detail_statements
+from kschedx.output.render.text.details import write_sections
+from kschedx.output.render.text.page import Page, Style
+from kschedx.output.reports.cards.details import (
+    Bullets,
+    Line,
+    OtherCauses,
+    Paragraphs,
+    Section,
+    Table,
+    Timeline,
+    bullets,
+    labelled,
+    section,
+)
+from tests.output.render.test_html import COMMANDS, Parsed
+
+WITHOUT_DETAILS = ("each failure", "hostile manifests")
+QUESTIONS = {
+    **{name: command for name, command in COMMANDS.items() if name not in WITHOUT_DETAILS},
+    "a failure": "simulate-failure worker-1 -f example:pending",
+    "a gang": "why vcjob/train -f example:gang",
+    "a queue": "why queue/research -f example:gang",
+    "Kueue": "why -f example:kueue",
+    "a script with a rollout": "try -f example:upgrade 'kubectl rollout restart sts/db -n prod'",
+    "a script with a drain": "try -f example:pending 'kubectl drain worker-1 --ignore-daemonsets'",
+}
+
+
+def printed(command, *options):
+    with redirect_stdout(StringIO()) as out:
+        assert run([*shlex.split(command), "-q", *options]) in (0, 1)
+    return out.getvalue()
+
+
+def texts_of(part):
+    """Return the texts of a part of the details, apart from those of drawings."""
+    match part:
+        case str():
+            return [part]
+        case Line():
+            part = [part.label, part.text]
+        case Section():
+            part = ["" if part.name else part.heading, part.summary, part.blocks]
+        case Timeline():
+            part = [event.message for event in part.items[: part.max_items // 2]]
+        case Table() | Bullets():
+            part = part.items[: part.max_items]
+        case Paragraphs():
+            part = part.items
+        case OtherCauses():
+            part = [(cause.card.verdict, cause.card.details) for cause in part.items]
+    children = part if isinstance(part, list | tuple) else ()
+    return [found for child in children for found in texts_of(child)]
+
+
+def lacking(sections, shown):
+    """Return the texts that are not shown. Other columns may interrupt the words of a cell."""
+    missing = []
+    for wanted in texts_of(sections):
+        position = 0
+        for word in wanted.split():
+            position = shown.find(word, position)
+            if position < 0:
+                missing.append(wanted)
+                break
+    return missing
+
+
+@pytest.mark.parametrize("command", QUESTIONS.values(), ids=QUESTIONS)
+def test_each_section_is_in_the_text_and_on_the_page_and_its_proofs_resolve(command, monkeypatch):
+    built = []
+    build = html_report.card_with_details
+
+    def remember(report):
+        built.append((report, build(report)))
+        return built[-1][1]
+
+    monkeypatch.setattr(html_report, "card_with_details", remember)
+    page = Parsed(printed(command, "-o", "html")).text
+    screen = printed(command, "--details")
+    ((report, card),) = built
+
+    assert any(texts_of(card.details))
+    assert lacking(card.details, page) == []
+    assert lacking([item for item in card.details if not item.is_page_only], screen) == []
+    for statement in detail_statements(card.details):
+        assert json.loads(render_proof(report, statement.proof))["proof"] == statement.proof
+
+
+def test_markup_in_any_block_stays_text():
+    name = "<img src=x>[bold]a[/bold]"
+    table = Table([(name, Line(name), bullets([name]))], columns=[name] * 3, footnotes=[name])
+    sections = [section(labelled([(name, name)]), bullets([name]), table, heading=f"On {name}")]
+    screen = Page(Style(width=200))
+    write_sections(screen, sections)
+    page = Parsed(render_sections(sections, Layout()))
+
+    assert "img" not in page.elements
+    assert page.text.count(name) == screen.text().count(name) == 11
+
+
+def test_no_text_renderer_writes_the_details_of_a_report():
+    modules = Path(text.__file__).parent.glob("*.py")
+
+    assert [path.name for path in modules if "write_details" in path.read_text()] == []
