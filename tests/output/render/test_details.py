@@ -28,7 +28,7 @@ from kschedx.output.reports.cards.details import (
     labelled,
     section,
 )
-from tests.output.render.test_html import COMMANDS, Parsed
+from tests.output.render.pages import COMMANDS, Parsed
 
 WITHOUT_DETAILS = ("each failure", "hostile manifests")
 QUESTIONS = {

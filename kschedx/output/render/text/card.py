@@ -50,17 +50,10 @@ _SELECT_ALL_FLAGS: Final = ("-A", "--all-namespaces", "--all")
 def render_card(card: Card, style: Style, write_more: Callable[[Page], None] | None = None) -> str:
     """Render a card as text. Only commands, diffs and long names exceed the width.
 
-    `write_more` writes what an answer has between the card and its footer.
+    `write_more` writes what options such as --details add between the card and its footer.
     """
     page = Page(style)
-    if card.details:  # they have the whole timeline, so the card's short one is dropped
-        card = replace(card, timeline=())
     write_card(page, card if style.details else shorten_to_one_screen(card, style))
-    if card.details:
-        # Imported late, because it loads the library rich, which a short answer does not need.
-        from kschedx.output.render.text.details import write_sections
-
-        write_sections(page, card.details)
     if write_more is not None:
         write_more(page)
     _write_footer(page, card)

@@ -1,15 +1,12 @@
 """Lays out the details of a card for the terminal, whichever report they are about."""
 
 from collections.abc import Iterable, Sequence
-from typing import assert_never
-
-from rich.table import Table as RichTable
-from rich.text import Text
+from typing import TYPE_CHECKING, assert_never
 
 from kschedx.base.record import replace
-from kschedx.output.render.text.card import write_card, write_what_to_do
-from kschedx.output.render.text.page import Page, new_grid, new_table
-from kschedx.output.reports.cards.card import WhatToDo
+from kschedx.output.render.text.card import render_card, write_card, write_what_to_do
+from kschedx.output.render.text.page import Page, Style, new_grid, new_table
+from kschedx.output.reports.cards.card import Card, WhatToDo
 from kschedx.output.reports.cards.details import (
     Block,
     Bullets,
@@ -22,6 +19,17 @@ from kschedx.output.reports.cards.details import (
     Table,
     Timeline,
 )
+
+if TYPE_CHECKING:  # a short answer without colours does not load them
+    from rich.table import Table as RichTable
+    from rich.text import Text
+
+
+def render_with_details(card: Card, style: Style) -> str:
+    """Render a card as text, and any details that it has between it and its footer."""
+    if card.details:  # they have the whole timeline, so the card's short one is dropped
+        card = replace(card, timeline=())
+    return render_card(card, style, lambda page: write_sections(page, card.details))
 
 
 def write_sections(page: Page, sections: Iterable[Section]) -> None:
@@ -51,7 +59,7 @@ def _cut_to_height(section: Section, page: Page) -> Section:
 def _write_section(page: Page, section: Section) -> None:
     if section.summary or section.tone:
         page.blank_line()
-        heading = Text(section.heading, style=section.tone or "heading")
+        heading = _styled(section.heading, section.tone or "heading")
         page.write(heading.append(f"  {section.summary}".rstrip(), style="quiet"))
     elif section.heading:
         page.heading(section.heading)
@@ -113,7 +121,7 @@ def _write_table(page: Page, table: Table) -> None:
     page.write(laid_out, indent=2)
     page.write_prose(omitted, indent=2, style="quiet")
     for footnote in table.footnotes:
-        page.write(Text(footnote, style="quiet"), indent=4)
+        page.write(_styled(footnote, "quiet"), indent=4)
 
 
 def _rich_table(table: Table, columns: Sequence[str], rows: Iterable[Sequence[Cell]]) -> RichTable:
@@ -126,7 +134,7 @@ def _rich_table(table: Table, columns: Sequence[str], rows: Iterable[Sequence[Ce
 
 def _cell(cell: Cell) -> Text | str:
     if isinstance(cell, Line):
-        return Text(cell.text, style=cell.tone or "")
+        return _styled(cell.text, cell.tone or "")
     return "\n".join(cell.texts(cell.max_items)) if isinstance(cell, Bullets) else cell
 
 
@@ -144,3 +152,9 @@ def _write_timeline(page: Page, timeline: Timeline) -> None:
         grid.add_row(*row)
     if rows:
         page.write(grid, indent=2)
+
+
+def _styled(text: str, style: str) -> Text:
+    from rich.text import Text
+
+    return Text(text, style=style)

@@ -1,6 +1,6 @@
 """Renders the report of a simulated drain or node upgrade for the terminal."""
 
-from kschedx.output.render.text.card import render_card
+from kschedx.output.render.text.details import render_with_details
 from kschedx.output.render.text.page import Style
 from kschedx.output.reports.cards.drain import drain_card, drain_details
 from kschedx.output.reports.drain import DrainReport
@@ -9,4 +9,6 @@ from kschedx.output.reports.drain import DrainReport
 def render_drain(report: DrainReport, style: Style) -> str:
     """Render the card, and with --details the timeline and the budgets."""
     card = drain_card(report, details=style.details)
-    return render_card(card.with_details(drain_details(report) if style.details else ()), style)
+    return render_with_details(
+        card.with_details(drain_details(report) if style.details else ()), style
+    )

@@ -328,17 +328,10 @@ def _display_width(text: str) -> int:
     return cell_len(text)
 
 
-def write_rows(
-    page: Page, rows: Sequence[Sequence[str]], *, right: Sequence[int] = (), header: bool = False
-) -> None:
-    """Write aligned rows. The last cell wraps, or moves below the others if they are too wide.
-
-    A newline in the last cell begins a new line. `right` has the indexes of the right-aligned
-    columns. With `header`, the first row is dim. It is left out if the last cells move below.
-    """
+def write_rows(page: Page, rows: Sequence[Sequence[str]]) -> None:
+    """Write aligned rows. The last cell wraps, or moves below the others if they are too wide."""
     rows = [[*map(page.shorten_node_names, row)] for row in rows]
-    lines_by_column = ("\n".join(column).split("\n") for column in zip(*rows, strict=True))
-    widths = [max(map(_display_width, lines)) for lines in lines_by_column]
+    widths = [max(map(_display_width, column)) for column in zip(*rows, strict=True)]
     # Two spaces come before each column.
     room_for_last = min(page.width, PIPE_WIDTH) - sum(widths[:-1]) - 2 * len(widths)
     longest_word = max(
@@ -346,27 +339,12 @@ def write_rows(
     )
     needed_for_last = max(longest_word, min(widths[-1], _MIN_LAST_COLUMN_WIDTH))
     is_last_below = len(widths) > _MAX_COLUMNS_WITHOUT_STACKING and room_for_last < needed_for_last
-    body_rows = rows[1:] if header else rows
-    for index, row in enumerate(rows):
-        is_header = header and index == 0
-        cells = [
-            cell.rjust(width) if column in right else cell.ljust(width)
-            for column, (cell, width) in enumerate(zip(row, widths, strict=True))
-        ]
-        last_cell_lines = row[-1].split("\n")
-        if not is_last_below:
-            prefix = "  ".join([*cells[:-1], ""])
-            style = "quiet" if is_header else ""
-            page.write_prose(last_cell_lines[0], indent=2, prefix=prefix, style=style)
-            indent = 2 + _display_width(prefix)
-            lines_below = last_cell_lines[1:]
-        elif is_header:
-            continue
-        else:
-            first_width = max(_display_width(body_row[0].strip()) for body_row in body_rows)
+    first_width = max(_display_width(row[0].strip()) for row in rows)
+    for *cells, last_cell in rows:
+        if is_last_below:
             prefix = f"{cells[0].strip():>{first_width}}  "
-            page.write_prose("  ".join(filter(None, row[1:-1])), indent=2, prefix=prefix)
-            indent = 4 + _display_width(prefix)
-            lines_below = last_cell_lines
-        for line in lines_below:
-            page.write_prose(line, indent=indent)
+            page.write_prose("  ".join(filter(None, cells[1:])), indent=2, prefix=prefix)
+            page.write_prose(last_cell, indent=4 + _display_width(prefix))
+        else:
+            padded = (cell.ljust(width) for cell, width in zip(cells, widths, strict=False))
+            page.write_prose(last_cell, indent=2, prefix="  ".join([*padded, ""]))

@@ -1,6 +1,6 @@
 """Renders the answer of `kschedx why` about a PodGroup or a Volcano queue for the terminal."""
 
-from kschedx.output.render.text.card import render_card
+from kschedx.output.render.text.details import render_with_details
 from kschedx.output.render.text.page import Style
 from kschedx.output.reports.cards.pod_groups import (
     group_card,
@@ -14,10 +14,14 @@ from kschedx.output.reports.pod_groups import PodGroupReport, QueueReport
 def render_group(report: PodGroupReport, style: Style) -> str:
     """Render the card, and with --details why each pod waits."""
     card = group_card(report)
-    return render_card(card.with_details(group_details(report) if style.details else ()), style)
+    return render_with_details(
+        card.with_details(group_details(report) if style.details else ()), style
+    )
 
 
 def render_queue(report: QueueReport, style: Style) -> str:
     """Render the card, and with --details the queue's resources."""
     card = queue_card(report, details=style.details)
-    return render_card(card.with_details(queue_details(report) if style.details else ()), style)
+    return render_with_details(
+        card.with_details(queue_details(report) if style.details else ()), style
+    )

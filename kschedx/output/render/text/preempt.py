@@ -1,6 +1,6 @@
 """Renders the report of `kschedx preempt` for the terminal."""
 
-from kschedx.output.render.text.card import render_card
+from kschedx.output.render.text.details import render_with_details
 from kschedx.output.render.text.page import Style
 from kschedx.output.reports.cards.preempt import preempt_card, preempt_details
 from kschedx.output.reports.preempt import PreemptReport
@@ -9,4 +9,6 @@ from kschedx.output.reports.preempt import PreemptReport
 def render_preempt(report: PreemptReport, style: Style) -> str:
     """Render the card, and with --details the scheduler's steps."""
     card = preempt_card(report)
-    return render_card(card.with_details(preempt_details(report) if style.details else ()), style)
+    return render_with_details(
+        card.with_details(preempt_details(report) if style.details else ()), style
+    )

@@ -1,6 +1,6 @@
 """Renders the reports of `kschedx simulate-upgrade` on rollouts for the terminal."""
 
-from kschedx.output.render.text.card import render_card
+from kschedx.output.render.text.details import render_with_details
 from kschedx.output.render.text.page import Style
 from kschedx.output.reports.cards.upgrade import (
     rollout_card,
@@ -19,4 +19,4 @@ def render_upgrade(report: RolloutReport | RolloutList, style: Style) -> str:
     else:
         card = rollout_card(report)
         details = rollout_details(report)
-    return render_card(card.with_details(details if style.details else ()), style)
+    return render_with_details(card.with_details(details if style.details else ()), style)

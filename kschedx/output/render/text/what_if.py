@@ -1,6 +1,6 @@
 """Renders the answers of `try`, `simulate-failure`, `max` and `--each` for the terminal."""
 
-from kschedx.output.render.text.card import render_card
+from kschedx.output.render.text.details import render_with_details
 from kschedx.output.render.text.page import Style
 from kschedx.output.reports.cards.what_if import what_if_card, what_if_details
 from kschedx.output.reports.what_if import WhatIfReport
@@ -9,4 +9,6 @@ from kschedx.output.reports.what_if import WhatIfReport
 def render_what_if(report: WhatIfReport, style: Style) -> str:
     """Render the card, and with --details the outcome of each command."""
     card = what_if_card(report, details=style.details)
-    return render_card(card.with_details(what_if_details(report) if style.details else ()), style)
+    return render_with_details(
+        card.with_details(what_if_details(report) if style.details else ()), style
+    )

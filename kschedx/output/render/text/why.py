@@ -15,11 +15,11 @@ def render_why(report: WhyReport, style: Style) -> str:
     has_node_results = featured and (
         report.node or featured.nodes or (after_fix and after_fix.nodes)
     )
-    if style.details or has_node_results:
-        # Imported late, so that a short answer starts fast.
-        from kschedx.output.reports.cards.why_details import asked_node_details, why_details
+    if not (style.details or has_node_results):
+        return render_card(card, style)
+    # Imported late, so that a short answer starts fast.
+    from kschedx.output.render.text.details import render_with_details
+    from kschedx.output.reports.cards.why_details import asked_node_details, why_details
 
-        card = card.with_details(
-            why_details(report) if style.details else asked_node_details(report)
-        )
-    return render_card(card, style)
+    details = why_details(report) if style.details else asked_node_details(report)
+    return render_with_details(card.with_details(details), style)

@@ -26,8 +26,8 @@ class Line(Record):
     """One paragraph, bullet or cell. Its text is plain text in every format."""
 
     text: str
-    code: str = ""
-    """The code of the line as a statement for an AI agent; empty if an agent does not need it."""
+    code: str | None = None
+    """The code of the line as a statement for an AI agent; None if an agent does not need it."""
     proof: str = ""
     """A JSON Pointer to the part of the report that supports the line."""
     label: str = ""

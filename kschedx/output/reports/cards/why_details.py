@@ -182,7 +182,7 @@ def _paragraph_lines(pod: Explanation, proof: str) -> Paragraphs:
     lines = []
     for topic, text in pod.detail_paragraphs():
         line = Line(text, topic.code, proof, topic, is_fallback=topic is Topic.NOT_REPLAYED)
-        lines.append(replace(line, code="") if topic in _TOPICS_OF_ROWS else line)
+        lines.append(replace(line, code=None) if topic in _TOPICS_OF_ROWS else line)
     return Paragraphs(lines)
 
 
