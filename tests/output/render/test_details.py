@@ -16,7 +16,7 @@ from kschedx.output.render.html.details import Layout, render_sections
 from kschedx.output.render.statements.statement import detail_statements
 from kschedx.output.render.text.details import write_sections
 from kschedx.output.render.text.page import Page, Style
-from kschedx.output.reports.cards.details import (
+from kschedx.output.reports.cards.card import (
     Bullets,
     Line,
     OtherCauses,

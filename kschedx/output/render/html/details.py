@@ -21,8 +21,7 @@ from kschedx.output.render.html.page import (
 )
 from kschedx.output.render.html.runs import draw_drain, draw_rollout
 from kschedx.output.render.html.usage import usage_section
-from kschedx.output.reports.cards.card import Tone, WhatToDo
-from kschedx.output.reports.cards.details import (
+from kschedx.output.reports.cards.card import (
     Block,
     Bullets,
     Cell,
@@ -35,6 +34,8 @@ from kschedx.output.reports.cards.details import (
     Section,
     Table,
     Timeline,
+    Tone,
+    WhatToDo,
 )
 from kschedx.output.reports.explanation import Explanation
 

@@ -12,8 +12,15 @@ from typing import Final
 from kschedx.advice.fix import Fix
 from kschedx.base.record import Record, replace
 from kschedx.model.cluster.wording.statements import Origin, StatementKind
-from kschedx.output.reports.cards.card import Card, WhatToDo
-from kschedx.output.reports.cards.details import Block, Bullets, Line, Paragraphs, Section
+from kschedx.output.reports.cards.card import (
+    Block,
+    Bullets,
+    Card,
+    Line,
+    Paragraphs,
+    Section,
+    WhatToDo,
+)
 from kschedx.replay.simulate.effect import Effect
 from kschedx.rows.effects import effect_sentence
 from kschedx.rows.row import Label, Row

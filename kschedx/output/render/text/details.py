@@ -6,10 +6,10 @@ from typing import TYPE_CHECKING, assert_never
 from kschedx.base.record import replace
 from kschedx.output.render.text.card import render_card, write_card, write_what_to_do
 from kschedx.output.render.text.page import Page, Style, new_grid, new_table
-from kschedx.output.reports.cards.card import Card, WhatToDo
-from kschedx.output.reports.cards.details import (
+from kschedx.output.reports.cards.card import (
     Block,
     Bullets,
+    Card,
     Cell,
     Drawing,
     Line,
@@ -18,6 +18,7 @@ from kschedx.output.reports.cards.details import (
     Section,
     Table,
     Timeline,
+    WhatToDo,
 )
 
 if TYPE_CHECKING:  # a short answer without colours does not load them

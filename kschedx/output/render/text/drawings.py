@@ -21,7 +21,7 @@ from kschedx.output.render.text.page import (
     write_rows,
 )
 from kschedx.output.reports.also_blocked import AlsoBlocked
-from kschedx.output.reports.cards.details import Drawing, Picture
+from kschedx.output.reports.cards.card import Drawing, Picture
 from kschedx.output.reports.explanation import Explanation
 from kschedx.output.reports.funnel import FunnelRow
 from kschedx.output.reports.scarce_room import ClosestNode

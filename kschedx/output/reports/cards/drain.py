@@ -10,14 +10,15 @@ from typing import Final
 from kschedx.advice.fixes import Fixes
 from kschedx.changes.scenarios.drain.report import why_short
 from kschedx.model.cluster.clock import format_duration
-from kschedx.output.reports.cards.card import Card, WhatToDo
-from kschedx.output.reports.cards.details import (
+from kschedx.output.reports.cards.card import (
     Bullets,
+    Card,
     Line,
     Paragraphs,
     Section,
     Table,
     Timeline,
+    WhatToDo,
     bullets,
     section,
 )

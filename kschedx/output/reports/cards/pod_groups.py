@@ -9,12 +9,16 @@ from typing import Final
 
 from kschedx.base.words import format_count, inflect
 from kschedx.diagnosis.gangs import GroupExplanation, GroupState
-from kschedx.output.reports.cards.card import Card, CardEntry, NextQuestion, Tone, WhatToDo
-from kschedx.output.reports.cards.details import (
+from kschedx.output.reports.cards.card import (
+    Card,
+    CardEntry,
     Line,
+    NextQuestion,
     Paragraphs,
     Section,
     Table,
+    Tone,
+    WhatToDo,
     and_more,
     labelled,
     section,

@@ -13,13 +13,15 @@ from kschedx.advice.fix import Fix
 from kschedx.base.record import replace
 from kschedx.base.words import MAX_NAMES_LISTED, inflect, join_all, join_few_names, join_names
 from kschedx.diagnosis.topic import Topic, TopicParagraph
-from kschedx.output.reports.cards.card import Card, Tone, WhatToDo
-from kschedx.output.reports.cards.details import (
+from kschedx.output.reports.cards.card import (
     Bullets,
+    Card,
     Line,
     Paragraphs,
     Section,
     Table,
+    Tone,
+    WhatToDo,
     and_more,
     section,
 )

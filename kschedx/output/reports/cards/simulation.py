@@ -9,8 +9,7 @@ from typing import Final
 
 from kschedx.changes.verdicts.assessment import Assessment
 from kschedx.changes.verdicts.risk import Verdict
-from kschedx.output.reports.cards.card import Tone
-from kschedx.output.reports.cards.details import Line, Paragraphs, Section, section
+from kschedx.output.reports.cards.card import Line, Paragraphs, Section, Tone, section
 
 _TONES: Final = {
     Verdict.OK: Tone.RIGHT,

@@ -18,20 +18,18 @@ from kschedx.changes.verdicts.risk import ChangeOutcome
 from kschedx.model.cluster.clock import format_duration, format_time
 from kschedx.model.cluster.wording.printed_commands import kschedx
 from kschedx.output.reports.cards.card import (
+    Bullets,
     Card,
     CardEntry,
-    NextQuestion,
-    TimelineEvent,
-    Tone,
-    WhatToDo,
-)
-from kschedx.output.reports.cards.details import (
-    Bullets,
     Line,
+    NextQuestion,
     Paragraphs,
     Section,
     Table,
     Timeline,
+    TimelineEvent,
+    Tone,
+    WhatToDo,
     section,
 )
 from kschedx.output.reports.cards.simulation import method_section, tone_of

@@ -9,8 +9,7 @@ from collections.abc import Iterator
 
 from kschedx.advice.fixes import Fixes
 from kschedx.base.record import replace
-from kschedx.output.reports.cards.card import Card, WhatToDo
-from kschedx.output.reports.cards.details import Section, bullets, section
+from kschedx.output.reports.cards.card import Card, Section, WhatToDo, bullets, section
 from kschedx.output.reports.cards.drain import drain_card, drain_details
 from kschedx.output.reports.cards.fragile import fragile_entries
 from kschedx.output.reports.cards.simulation import method_section, tone_of

@@ -17,8 +17,7 @@ from kschedx.diagnosis.topic import Topic
 from kschedx.model.api.quantity import show_amount
 from kschedx.model.cluster.wording.statements import Origin
 from kschedx.output.reports.admission import AdmissionExplanation
-from kschedx.output.reports.cards.card import Tone
-from kschedx.output.reports.cards.details import (
+from kschedx.output.reports.cards.card import (
     Drawing,
     Line,
     OtherCause,
@@ -27,6 +26,7 @@ from kschedx.output.reports.cards.details import (
     Picture,
     Section,
     Table,
+    Tone,
     bullets,
     labelled,
     section,
