@@ -34,6 +34,22 @@ MAX_SIZE_TO_COPY = 250
 """A mapping up to this size is copied, as lookups in an Overlay are slower than in a dict."""
 
 
+class _Version:
+    """One call of `updated_mapping`. It identifies an Overlay without keeping its entries alive."""
+
+    __slots__ = ("number", "previous", "updated_keys")
+
+    def __init__(
+        self, previous: _Version | None = None, updated_keys: Collection[str] = ()
+    ) -> None:
+        self.previous = previous
+        self.updated_keys = updated_keys
+        self.number: int = previous.number + 1 if previous else 0
+
+    def __reduce__(self) -> tuple[type[_Version], tuple[()]]:
+        return _Version, ()  # A copy has no history, which may be too deep for `pickle`.
+
+
 class Overlay[V](Mapping[str, V]):
     """A read-only view of `base` without the `removed` keys, and with the `changed` entries.
 
@@ -48,11 +64,9 @@ class Overlay[V](Mapping[str, V]):
         self.changed = changed
         self.removed = removed
         """The removed keys of `base`. A key that was added again is here and in `changed`."""
-        self.last_step: tuple[object, Collection[str]] = None, ()
-        """The previous version's `changed` dict, and the keys that were updated since that version.
-
-        The dict only identifies the previous version, so that `changed_keys` can take a shortcut.
-        """
+        self.version = _Version()
+        self.last_comparison: tuple[_Version | None, Collection[str]] = None, ()
+        """Another version, and the keys that may differ from it. Several indexes ask in turn."""
         self._size = size
 
     def __getitem__(self, key: str) -> V:
@@ -138,7 +152,7 @@ def updated_mapping[V](
     if deleted:
         removed_from_base = old.removed.union(filter(old.base.__contains__, deleted))
     new = Overlay(old.base, _copy_with(old.changed, changed, deleted), removed_from_base, size)
-    new.last_step = old.changed, dict.fromkeys([*removed, *changed])
+    new.version = _Version(old.version, tuple(dict.fromkeys([*removed, *changed])))
     return new
 
 
@@ -154,13 +168,35 @@ def changed_keys[V](before: Mapping[str, V], after: Mapping[str, V]) -> list[str
     if old.base is not new.base:
         return _compare_all_entries(before, after)
     # If `after` was made directly from `before`, only the keys of that one step can differ.
-    previous_changes, candidates = new.last_step
-    if previous_changes is not old.changed:
+    compared_version, candidates = new.last_comparison
+    if new.version.previous is old.version:
+        candidates = new.version.updated_keys
+    elif compared_version is not old.version:
         removed_in_only_one = sorted(old.removed ^ new.removed)
         candidates = dict.fromkeys(
             [*_compare_all_entries(old.changed, new.changed), *removed_in_only_one]
         )
+        new.last_comparison = old.version, candidates
     return [key for key in candidates if before.get(key) is not after.get(key)]
+
+
+def changed_keys_in_any_order[V](before: Mapping[str, V], after: Mapping[str, V]) -> list[str]:
+    """Return the same keys as `changed_keys`, but not in the order of `after`.
+
+    If `after` was made from `before` in a few steps, this looks only at the keys of those steps.
+    """
+    if type(before) is not Overlay or type(after) is not Overlay:
+        return changed_keys(before, after)
+    step_count = after.version.number - before.version.number
+    candidates: list[str] = []
+    version = after.version
+    if step_count <= len(after.changed):  # Otherwise, it is faster to compare all changes.
+        while version.previous and version.number > before.version.number:
+            candidates += version.updated_keys
+            version = version.previous
+    if version is not before.version:
+        return changed_keys(before, after)
+    return [key for key in dict.fromkeys(candidates) if before.get(key) is not after.get(key)]
 
 
 def _compare_all_entries[V](before: Mapping[str, V], after: Mapping[str, V]) -> list[str]:
@@ -240,7 +276,7 @@ class Grouping[G: Hashable, V]:
                 for group in self._groups_of(item):
                     toggled[group].add(key)
             return toggled
-        for key in changed_keys(before, items):
+        for key in changed_keys_in_any_order(before, items):
             old_groups = self._groups_of(before[key]) if key in before else ()
             new_groups = self._groups_of(items[key]) if key in items else ()
             if old_groups != new_groups:

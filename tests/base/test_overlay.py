@@ -1,5 +1,6 @@
 """An Overlay behaves like the dict that the same changes give."""
 
+import pickle
 from random import Random
 
 import pytest
@@ -10,6 +11,7 @@ from kschedx.base.overlay import (
     KeyOrder,
     Overlay,
     changed_keys,
+    changed_keys_in_any_order,
     updated_mapping,
 )
 
@@ -49,6 +51,7 @@ def test_any_two_versions_are_compared(versions):
         for after, new in versions:
             expected = sorted(key for key in KEYS[-20:] if old.get(key) is not new.get(key))
             assert sorted(changed_keys(before, after)) == sorted(changed_keys(old, new)) == expected
+            assert sorted(changed_keys_in_any_order(before, after)) == expected
             assert (before == after) is (old == new)
 
 
@@ -59,3 +62,11 @@ def test_groups_follow_the_versions_and_stay_valid(versions):
     for groups, (_, plain) in zip(found, versions, strict=True):
         numbers = {value[0] for value in plain.values()}
         assert groups == {n: {key for key in plain if plain[key] == [n]} for n in numbers}
+
+
+def test_overlay_with_a_long_history_can_be_pickled():
+    items = dict.fromkeys(KEYS, 0)
+    for number in range(100_000):
+        items = updated_mapping(items, {KEYS[0]: number})
+
+    assert pickle.loads(pickle.dumps(items)) == items

@@ -77,12 +77,12 @@ class Rules:
     def traces(self, cluster: ClusterView, *, every: bool) -> Traces:
         """Run the filters on every node that the scheduler evaluates, in the cluster's order."""
         names = self.prefilter_node_names
-        nodes: Collection[NodeView] = cluster.nodes.values()
-        if names is not None:
-            nodes = [cluster.nodes[name] for name in names if name in cluster.nodes]
-            # `names` is a set, so several nodes must be put back into the cluster's order.
-            if len(nodes) > 1:
-                nodes = [node for name, node in cluster.nodes.items() if name in names]
+        nodes: Collection[NodeView]
+        if names is None:
+            nodes = cluster.nodes.values()
+        else:
+            existing = [name for name in names if name in cluster.nodes]
+            nodes = [cluster.nodes[name] for name in cluster.sort_node_names(existing)]
         return Traces.of({node.name: self.trace(node, every=every) for node in nodes})
 
     def evaluates(self, node: str) -> bool:

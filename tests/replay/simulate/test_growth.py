@@ -4,11 +4,16 @@ import json
 import sys
 from collections import Counter
 
+import pytest
+
 from benchmarks.clusters import platform
 from benchmarks.clusters.objects import ZONE, spread_over_zones
+from kschedx.base.overlay import MAX_SIZE_TO_COPY, Grouping, updated_mapping
 from kschedx.changes.scenarios.failure import Failure
+from kschedx.model.api.pod import Pod
 from kschedx.model.api.release import parse_release
 from kschedx.model.cluster.workloads.ownership import Owner
+from kschedx.replay.autoscalers.karpenter.daemons import DaemonPodIndex
 from kschedx.replay.schedulers.kube.cycle import KubeScheduler
 from kschedx.replay.simulate.failure import FailNodes
 from kschedx.replay.simulate.orders import Choices
@@ -20,6 +25,7 @@ from tests.replay.simulate.clusters import TIMING, deployment, node, pod
 
 FEW = 6
 MANY = 60
+RELEASE = parse_release("1.35")
 
 
 def count_calls(function, *arguments):
@@ -85,12 +91,74 @@ def test_karpenter_tries_one_node_of_a_zone_that_a_spread_rule_forbids(tmp_path)
     assert many["ExistingNode._requirements_with"] == few["ExistingNode._requirements_with"] > 0
 
 
+def large_zone_and_waiting_pod(count):
+    lost = [node(f"lost-{number}", labels={ZONE: "z0"}) for number in range(count)]
+    return [*nodes_in_zones(3), *lost, *deployment("web", "1", "n0"), pod("large", "50")]
+
+
+@pytest.mark.parametrize("function", ["TaintToleration.filter", "_node_event_may_help"])
+def test_pending_pod_is_not_checked_against_each_failed_node(tmp_path, function):
+    # In both clusters, so many nodes fail that they are tainted in groups.
+    few, many = (
+        calls_for_loss_of_zone(tmp_path, large_zone_and_waiting_pod(count))
+        for count in (MANY, 2 * MANY)
+    )
+
+    assert many["FilterResultCache.update"] > 0
+    assert many[function] == few[function]
+
+
+def test_full_nodes_are_ruled_out_once_for_all_workloads_with_the_same_requests(tmp_path):
+    def calls_for(count):
+        apps = [item for number in range(count) for item in deployment(f"app-{number}", "5", "n0")]
+        pool = platform.node_pool("general", nodes=0)
+        return calls_for_loss_of_zone(tmp_path, [pool, *nodes_in_zones(3), *apps])
+
+    few, many = map(calls_for, (FEW, MANY))
+
+    assert many["Filters.traces_for_placing"] > few["Filters.traces_for_placing"]
+    assert many["_shortfalls"] == few["_shortfalls"] > 0
+
+
+def snapshot_with_daemon_sets(count):
+    objects = [
+        *(node(f"node-{number:04}") for number in range(count)),
+        *platform.daemon_sets(count),
+    ]
+    return snapshot_from_objects([json.dumps(item).encode() for item in objects], RELEASE)
+
+
+def calls_after_loss_of_daemon_pod(count):
+    snapshot = snapshot_with_daemon_sets(count)
+    index = DaemonPodIndex()
+    lost = index.representative_pods(snapshot)[0]
+    after = snapshot.without_object(Pod, lost.key)
+    calls = count_calls(index.representative_pods, after)
+    assert (lost.name, index.representative_pods(after)[0].name) == ("cni-0", "cni-1")
+    return calls
+
+
+def test_karpenter_finds_the_newest_pod_of_a_daemon_set_without_reading_the_others():
+    few, many = map(calls_after_loss_of_daemon_pod, (FEW, MANY))
+
+    assert many["ObjectMeta.controller"] == few["ObjectMeta.controller"] > 0
+
+
+def test_index_follows_a_few_steps_without_comparing_the_earlier_changes():
+    names = [str(number) for number in range(2 * MAX_SIZE_TO_COPY)]
+    before = updated_mapping(dict.fromkeys(names, "a"), dict.fromkeys(names, "b"))
+    after = updated_mapping(updated_mapping(before, {"1": "c"}), {"2": "c"})
+    grouping = Grouping(tuple)
+    grouping.keys_by_group(before)
+
+    assert count_calls(grouping.keys_by_group, after)["_compare_all_entries"] == 0
+    assert grouping.keys_by_group(after)["c"] == {"1", "2"}
+
+
 def calls_for_effects_of_second_loss(count):
     names = [f"node-{number:04}" for number in range(count)]
-    release = parse_release("1.35")
-    objects = [*map(node, names), *platform.daemon_sets(count)]
-    snapshot = snapshot_from_objects([json.dumps(item).encode() for item in objects], release)
-    plane = control_plane(KubeScheduler(release))
+    snapshot = snapshot_with_daemon_sets(count)
+    plane = control_plane(KubeScheduler(RELEASE))
     first, second = (
         Failure(plane, snapshot, FailNodes((name,)), TIMING).simulate(Choices())
         for name in names[:2]

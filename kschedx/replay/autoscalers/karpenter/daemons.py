@@ -12,8 +12,7 @@ buildDaemonOverheadGroups.
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from functools import cached_property
 
-from kschedx.base.caching import cached_for_last
-from kschedx.base.overlay import Overlay
+from kschedx.base.overlay import Grouping, KeyOrder
 from kschedx.base.record import replace
 from kschedx.model.api.karpenter import NodePool
 from kschedx.model.api.meta import ObjectMeta
@@ -143,50 +142,43 @@ class DaemonPods:
         return room.total(*expected_requests)
 
 
-def daemon_pods_of(snapshot: Snapshot) -> list[Pod]:
-    """Return one pod for each DaemonSet: its newest, or else one from its template.
+class DaemonPodIndex:
+    """Finds the newest pod of each DaemonSet, in one snapshot after another."""
 
-    Pods with resource claims are left out, as Karpenter does not support Dynamic Resource
-    Allocation.
-    """
-    daemon_sets = snapshot.all(DaemonSet).values()
-    newest_pods = _newest_pods(snapshot.all(Pod))
-    pods = (
-        _representative_pod(daemon_set, newest_pods.get(daemon_set.metadata.uid))
-        for daemon_set in daemon_sets
-    )
-    return [pod for pod in pods if not pod.spec.resource_claims]
+    def __init__(self) -> None:
+        self._grouping = Grouping(_daemon_set_and_creation_time)
+        self._order = KeyOrder()
 
+    def representative_pods(self, snapshot: Snapshot) -> list[Pod]:
+        """Return one pod for each DaemonSet: its newest, or else one from its template.
 
-def _newest_pods(pods: Mapping[str, Pod]) -> Mapping[str, Pod]:
-    """Return the newest pod of each DaemonSet, by the DaemonSet's uid."""
-    if not isinstance(pods, Overlay):
-        return _newest_among_cached(pods)
-    # An Overlay is a base mapping plus a few changes. If the newest pods of the base are still
-    # there, only a changed pod can be newer, and the other pods need no look.
-    newest_in_base = _newest_among_cached(pods.base).values()
-    if all(pods.get(pod.key) is pod for pod in newest_in_base):
-        return _newest_among((*newest_in_base, *pods.changed.values()))
-    return _newest_among(pods.values())
+        Pods with resource claims are left out, as Karpenter does not support Dynamic Resource
+        Allocation.
+        """
+        daemon_sets = snapshot.all(DaemonSet).values()
+        newest_pods = self._newest_pods(snapshot.all(Pod))
+        pods = (
+            _representative_pod(daemon_set, newest_pods.get(daemon_set.metadata.uid))
+            for daemon_set in daemon_sets
+        )
+        return [pod for pod in pods if not pod.spec.resource_claims]
 
-
-@cached_for_last
-def _newest_among_cached(pods: Mapping[str, Pod]) -> Mapping[str, Pod]:
-    return _newest_among(pods.values())
-
-
-def _newest_among(pods: Iterable[Pod]) -> Mapping[str, Pod]:
-    by_owner: dict[str, Pod] = {}
-    for pod in pods:
-        if (owner := pod.metadata.controller) is not None and workload_kind(owner).one_per_node:
-            newest = by_owner.get(owner.uid)
-            if newest is None or _creation_time(pod) > _creation_time(newest):
-                by_owner[owner.uid] = pod
-    return by_owner
+    def _newest_pods(self, pods: Mapping[str, Pod]) -> dict[str, Pod]:
+        """Return the newest pod of each DaemonSet, by its uid. Of equally new pods, the first."""
+        groups = self._grouping.keys_by_group(pods)
+        latest_times = dict(sorted(groups))  # the last time of each uid replaces the earlier ones
+        return {
+            uid: pods[self._order.sort(groups[uid, time], pods)[0]]
+            for uid, time in latest_times.items()
+        }
 
 
-def _creation_time(pod: Pod) -> str:
-    return pod.metadata.creation_timestamp or ""
+def _daemon_set_and_creation_time(pod: Pod) -> list[tuple[str, str]]:
+    """Return the pod's group for a `Grouping`; empty if it does not belong to a DaemonSet."""
+    owner = pod.metadata.controller
+    if owner is None or not workload_kind(owner).one_per_node:
+        return []
+    return [(owner.uid, pod.metadata.creation_timestamp or "")]
 
 
 def _representative_pod(daemon_set: DaemonSet, running: Pod | None) -> Pod:

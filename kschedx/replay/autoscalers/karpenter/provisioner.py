@@ -35,7 +35,7 @@ from kschedx.replay.autoscalers.karpenter import candidates, room
 from kschedx.replay.autoscalers.karpenter import upstream_messages as messages
 from kschedx.replay.autoscalers.karpenter.census import TopologyCensus
 from kschedx.replay.autoscalers.karpenter.cluster_state import ClusterState, StateNodes
-from kschedx.replay.autoscalers.karpenter.daemons import daemon_pods_of
+from kschedx.replay.autoscalers.karpenter.daemons import DaemonPodIndex
 from kschedx.replay.autoscalers.karpenter.existing import (
     ClosedDomains,
     ExistingNodeContext,
@@ -146,6 +146,7 @@ class Provisioner:
         self._state = ClusterState()
         self._state_without_pods = ClusterState()
         self._censuses = TopologyCensus()
+        self._daemon_pods = DaemonPodIndex()
         self._input_without_pods = cached_for_last(self._make_input_without_pods)
         self._first_pass: tuple[Snapshot, Plan] | None = None
         self._templates = cached_for_recent(self._make_templates, _MAX_CACHED_TEMPLATES)
@@ -208,7 +209,8 @@ class Provisioner:
             }
             return replace(empty_plan, refusals_by_pod=refused)
 
-        templates = self._templates((_without_limits(node_pools), daemon_pods_of(snapshot)))
+        daemon_pods = self._daemon_pods.representative_pods(snapshot)
+        templates = self._templates((_without_limits(node_pools), daemon_pods))
         limits = _limits_left(node_pools, nodes)
         pass_input = _PassInput(snapshot, nodes, templates, waiting, limits, self._censuses)
         run = _Pass(pass_input, self.type_filter, self.settings)

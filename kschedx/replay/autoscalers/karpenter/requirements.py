@@ -10,13 +10,14 @@ Upstream: sigs.k8s.io/karpenter pkg/scheduling/{requirement,requirements}.go (v1
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
-from functools import lru_cache
+from functools import lru_cache, partial
 from typing import Final
 
+from kschedx.base.caching import cached_by_identity
 from kschedx.base.record import Record, replace
 from kschedx.model.api.karpenter import FlexibleRequirement
 from kschedx.model.api.numbers import MAX_INT64, parse_integer
-from kschedx.model.api.pod import Pod
+from kschedx.model.api.pod import Pod, PodSpec
 from kschedx.model.api.selectors import (
     DOES_NOT_EXIST,
     EXISTS,
@@ -210,15 +211,19 @@ def requirements_from_labels(labels: Mapping[str, str]) -> dict[str, KarpenterRe
     )
 
 
-def requirements_of_pod(pod: Pod, *, preferences: bool) -> dict[str, KarpenterRequirement]:
+def requirements_of_pod(pod: Pod, *, preferences: bool) -> Requirements:
     """Return a pod's requirements on node labels.
 
     They come from its `nodeSelector` and the first term of its required node affinity. If
     `preferences` is set, the preferred term with the highest weight is included. The other terms
     are ignored here. Karpenter tries them later if the pod does not fit.
     """
-    result = requirements_from_labels(pod.spec.node_selector)
-    affinity = pod.spec.node_affinity
+    return _cached_requirements[preferences](pod.spec)
+
+
+def _requirements_of_spec(spec: PodSpec, *, preferences: bool) -> Requirements:
+    result = requirements_from_labels(spec.node_selector)
+    affinity = spec.node_affinity
     if affinity is None:
         return result
     if preferences and affinity.preferred:
@@ -232,3 +237,10 @@ def requirements_of_pod(pod: Pod, *, preferences: bool) -> dict[str, KarpenterRe
             result, requirements_from_selector(first.match_expressions).values()
         )
     return result
+
+
+_cached_requirements: Final = {
+    preferences: cached_by_identity(partial(_requirements_of_spec, preferences=preferences), 4096)
+    for preferences in (False, True)
+}
+"""`_requirements_of_spec` with a cache, because each pass reads the same Pending pods again."""

@@ -14,7 +14,6 @@ from collections import defaultdict
 from collections.abc import Hashable, Mapping, Sequence
 from typing import Final, Self
 
-from kschedx.base.overlay import changed_keys
 from kschedx.base.record import Record, replace
 from kschedx.base.work import Units, charge_work
 from kschedx.model.api.node import Node
@@ -34,6 +33,7 @@ from kschedx.replay.schedulers.kube.profile import Profile
 from kschedx.replay.schedulers.kube.rejections import (
     MAX_CACHED_VIEWS,
     FilterResultCache,
+    NodeChanges,
     NominatedPods,
     PrepareFilters,
 )
@@ -76,18 +76,17 @@ class _ChangedNodesCache:
 
     def __init__(self) -> None:
         self._new_nodes: _Nodes = {}
-        self._by_old_id: dict[int, tuple[_Nodes, list[str]]] = {}
-        """The changed names by id() of the old nodes, which are kept so that no id is reused."""
+        self._by_old_id: dict[int, tuple[_Nodes, NodeChanges]] = {}
+        """The changes by id() of the old nodes, which are kept so that no id is reused."""
 
-    def between(self, old: _Nodes, new: _Nodes) -> list[str]:
-        """Return the names of the nodes that were changed, added or removed."""
+    def between(self, old: _Nodes, new: _Nodes) -> NodeChanges:
         if self._new_nodes is not new:
             self._new_nodes = new
             self._by_old_id = {}
         if id(old) not in self._by_old_id:
-            self._by_old_id[id(old)] = old, changed_keys(old, new)
-        _, names = self._by_old_id[id(old)]
-        return names
+            self._by_old_id[id(old)] = old, NodeChanges.between(old, new)
+        _, changes = self._by_old_id[id(old)]
+        return changes
 
 
 class _CacheEntry:
@@ -179,7 +178,7 @@ class DecisionCache(Decisions):
         """Return whether nothing that a decision depends on has changed since `old_state`."""
         return (
             old_state.snapshot is self._state.snapshot
-            and not self._changed_nodes.between(old_state.nodes, self._state.nodes)
+            and not self._changed_nodes.between(old_state.nodes, self._state.nodes).names
             and old_state.nominated == self._state.nominated
         )
 
@@ -269,8 +268,8 @@ class DecisionCache(Decisions):
                 self._rejections[key] = self._new_rejections(pod, cluster, reads_pods=bool(labels))
             rejections = self._rejections[key]
             if rejections is not None:
-                changed_names = self._changed_nodes.between(rejections.nodes, self._state.nodes)
-                rejections.update(pod, cluster, changed_names)
+                changes = self._changed_nodes.between(rejections.nodes, self._state.nodes)
+                rejections.update(pod, cluster, changes)
         except CycleError:
             self._rejections[key] = None
             return None

@@ -39,6 +39,8 @@ if TYPE_CHECKING:
 
 RejectingNodes = tuple[NodeView, Collection[str]]
 """Nodes that reject a pod for the same reason, as (one of them, the names of all)."""
+_Requests = tuple[tuple[str, int], ...]
+"""The requests of a pod that NodeResourcesFit checks, as (resource, amount)."""
 
 
 class _FilterWithoutPreFilter(FilterPlugin):
@@ -90,8 +92,7 @@ class Filters(PluginRules):
         self.devices: PodDevices | None = states.get(DYNAMIC_RESOURCES)
         """The pod's DRA claims and the available devices; None if it needs no devices."""
         fit_state = states.get(NodeResourcesFit.name)
-        self._requests: tuple[tuple[str, int], ...] = fit_state.amounts if fit_state else ()
-        """The pod's requests that NodeResourcesFit checks, as (resource, amount)."""
+        self._requests: _Requests = fit_state.amounts if fit_state else ()
         self._served = tuple(served)
         self.nominated_pods_by_node = self._nominated_pods(cluster)
 
@@ -163,15 +164,7 @@ class Filters(PluginRules):
 
         `extra_requests` count as used in addition to the requests of the node's pods.
         """
-        shortfalls = []
-        for name, amount in self._requests:
-            total = node.allocatable.get(name, 0)
-            free = total - node.requested.get(name, 0) - extra_requests.get(name, 0)
-            # The filter itself must judge a resource that the node does not list, and an amount
-            # that would overflow the real scheduler's int64.
-            if total > 0 and free < amount and (free >= 0 or free == wrap_int64(free)):
-                shortfalls.append((name, amount - free))
-        return shortfalls
+        return _shortfalls(self._requests, node, extra_requests)
 
     def key(self) -> Hashable:
         """Return a key that is equal for filters that give the same results.
@@ -194,6 +187,12 @@ class Filters(PluginRules):
             leading.append((plugin, state))
         return leading
 
+    def deciding_labels(self) -> tuple[str, ...]:
+        """Return the keys of the node labels that the `leading_label_plugins` read."""
+        leading = self.leading_label_plugins()
+        keys = {key for plugin, state in leading for key in plugin.deciding_labels(state) or ()}
+        return tuple(sorted(keys))
+
     def leading_node_plugins(self) -> list[tuple[FilterPlugin, Any]]:
         """Return the leading filters that read only the pod and the node that they check.
 
@@ -213,10 +212,9 @@ class Filters(PluginRules):
         is filtered for each group with the same taints, cordon and relevant labels.
         """
         leading = self.leading_label_plugins()
-        labels = {key for plugin, state in leading for key in plugin.deciding_labels(state) or ()}
         remaining: set[str] = set()
         ruled_out: list[RejectingNodes] = []
-        for example_node, names in cluster.group_alike_nodes(labels):
+        for example_node, names in cluster.group_alike_nodes(self.deciding_labels()):
             charge_work(Units.NODE_OR_POD_PASSED)
             if any(tuple(plugin.filter(state, example_node)) for plugin, state in leading):
                 ruled_out.append((example_node, names))
@@ -236,7 +234,8 @@ class Filters(PluginRules):
         names: Collection[str] = remaining
         charge_work(Units.NODE_OR_POD_PASSED * len(names))
         if not may_evict:
-            names = [name for name in names if not self.shortfalls(cluster.nodes[name], {})]
+            # The pods of many workloads have the same requests, and may use the same nodes.
+            names = cluster.cached_for_pods(_without_shortfalls, (frozenset(names), self._requests))
         ordered = cluster.sort_node_names(names)
         return Traces.of({name: self.trace(cluster.nodes[name], every=False) for name in ordered})
 
@@ -268,6 +267,28 @@ class Filters(PluginRules):
         # A pod with a scheduling gate counts as nominated only from 1.37 on.
         gated = self.profile.release.minor >= 37
         return cluster.nominated_pods.competitors_of(self.pod, self._served, gated=gated)
+
+
+def _shortfalls(
+    requests: _Requests, node: NodeView, extra_requests: Mapping[str, int]
+) -> list[tuple[str, int]]:
+    shortfalls = []
+    for name, amount in requests:
+        total = node.allocatable.get(name, 0)
+        free = total - node.requested.get(name, 0) - extra_requests.get(name, 0)
+        # The filter itself must judge a resource that the node does not list, and an amount
+        # that would overflow the real scheduler's int64.
+        if total > 0 and free < amount and (free >= 0 or free == wrap_int64(free)):
+            shortfalls.append((name, amount - free))
+    return shortfalls
+
+
+def _without_shortfalls(
+    cluster: ClusterView, question: tuple[frozenset[str], _Requests]
+) -> list[str]:
+    """Return those of the named nodes that may have room for the requests."""
+    names, requests = question
+    return [name for name in names if not _shortfalls(requests, cluster.nodes[name], {})]
 
 
 def assume_resolved(

@@ -19,11 +19,20 @@ from kschedx.base.record import replace
 from kschedx.base.work import Units, charge_work
 from kschedx.model.api.release import Release
 from kschedx.model.cluster.views.pod_view import PodView
-from kschedx.replay.engine.queue import NodeEvent, PodEvent, QueuedPod, Rank, Rejects, Seconds
+from kschedx.replay.engine.queue import (
+    NodeEvent,
+    PodChangeKind,
+    PodEvent,
+    QueuedPod,
+    Rank,
+    Rejects,
+    Seconds,
+)
 from kschedx.replay.schedulers.kube.queueing_hints import (
     ALWAYS_REQUEUE,
     PLUGINS_BY_POD_CHANGE,
     is_requeued_by_node_event,
+    plugins_ignoring,
     requeuing_plugin,
 )
 from kschedx.replay.schedulers.shared.priority_queue import PriorityQueue, SortedPods, SortKey
@@ -44,6 +53,8 @@ class SchedulingQueue(PriorityQueue):
         self.release = release
         self._pops_from_backoff = release.enabled("SchedulerPopFromBackoffQ")
         self._backoff = SortedPods()
+        self._awaiting_bindings: set[str] = set()
+        """The keys of all unschedulable pods that a newly bound pod may help, and some old keys."""
         self._flushed_at: Seconds | None = None
         """The last time at which pods were moved from the back-off queue to the active queue."""
 
@@ -120,6 +131,7 @@ class SchedulingQueue(PriorityQueue):
         an error, and the pod goes straight to the back-off queue.
         """
         super().fail(entry, pod, rejected_by, now)
+        self._note_rejection(entry.pod, rejected_by)
         if not rejected_by:
             self._back_off(self._unschedulable.pop(entry.pod.key))
 
@@ -133,6 +145,11 @@ class SchedulingQueue(PriorityQueue):
         for entry, plugins in next_sub_queue.take_while(rejected_by):
             failed = QueuedPod(entry.pod, now, self._next_sequence(), entry.attempts + 1, plugins)
             self._unschedulable[entry.pod.key] = failed
+            self._note_rejection(entry.pod, plugins)
+
+    def _note_rejection(self, pod: PodView, plugins: frozenset[str]) -> None:
+        if not plugins.isdisjoint(PLUGINS_BY_POD_CHANGE[PodChangeKind.ADDED]):
+            self._awaiting_bindings.add(pod.key)
 
     def _requeued_by(
         self, event: PodEvent | NodeEvent, entries: Collection[QueuedPod]
@@ -145,6 +162,10 @@ class SchedulingQueue(PriorityQueue):
         charge_work(Units.NODE_OR_POD_PASSED * len(entries))
         if isinstance(event, NodeEvent):
             return self._requeued_by_node(event, entries)
+        if event.change is PodChangeKind.ADDED:
+            # This is the most frequent event, and few of the pods wait for it.
+            self._awaiting_bindings = self._unschedulable.keys() & self._awaiting_bindings
+            entries = [self._unschedulable[key] for key in self._awaiting_bindings]
         # Only the plugins that have registered for this kind of event can requeue a pod. Some
         # always do so. The others have a queueing hint that looks at the event.
         registered = PLUGINS_BY_POD_CHANGE[event.change]
@@ -166,8 +187,11 @@ class SchedulingQueue(PriorityQueue):
         """Yield the pods that a new, changed or deleted node may make schedulable."""
         # The new pods of a workload share one spec object, so the hints run only once for them.
         cache: dict[object, bool] = {}
+        ignoring = plugins_ignoring(event, self.release)
         for entry in entries:
-            plugins = entry.rejecting_plugins
+            plugins = entry.rejecting_plugins - ignoring
+            if not plugins:
+                continue
             key = plugins, id(entry.pod.pod.spec)
             if key not in cache:
                 cache[key] = is_requeued_by_node_event(plugins, event, entry.pod, self.release)

@@ -19,6 +19,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable, Sequence
 from typing import Final
 
+from kschedx.base.caching import cached_by_identity
 from kschedx.model.api.node import Node
 from kschedx.model.api.release import Release
 from kschedx.model.api.selectors import NOTHING
@@ -175,6 +176,24 @@ changes.
 """
 
 
+def plugins_ignoring(event: NodeEvent, release: Release) -> frozenset[str]:
+    """Return plugins that requeue no pod after a node event, as nothing that they read improves."""
+    old = event.old
+    new = event.new
+    if old is None or new is None or not release.enabled("SchedulerQueueingHints"):
+        return frozenset()
+    plugins = set(_REQUEUE_ONLY_FOR_NEW_NODE)
+    if old.spec.unschedulable == new.spec.unschedulable:
+        plugins.add("NodeUnschedulable")
+    if all(taint in new.spec.taints for taint in old.spec.taints):
+        plugins.add("TaintToleration")
+    if old.labels == new.labels:
+        plugins.add("NodeAffinity")
+    if old.status.allocatable == new.status.allocatable:
+        plugins.add("NodeResourcesFit")
+    return frozenset(plugins)
+
+
 def is_requeued_by_node_event(
     rejected_by: Collection[str], event: NodeEvent, waiting: PodView, release: Release
 ) -> bool:
@@ -219,16 +238,20 @@ def _node_event_may_help(plugin: str, event: NodeEvent, waiting: PodView) -> boo
             return old is None and plugin in _REQUEUE_ONLY_FOR_NEW_NODE
 
 
+_empty_view: Final = cached_by_identity(NodeView, 16)
+"""Returns the view of a node without pods. The hints for all Pending pods read the same two."""
+
+
 def _tolerates(pod: PodView, node: Node) -> bool:
     return not untolerated_taints(node.spec.taints, pod.pod.spec.tolerations)
 
 
 def _matches_node_affinity(pod: PodView, node: Node) -> bool:
-    return RequiredNodeAffinity.of(pod.pod).matches(NodeView(node))
+    return RequiredNodeAffinity.of(pod.pod).matches(_empty_view(node))
 
 
 def _fits_empty_node(pod: PodView, node: Node) -> bool:
-    allocatable = NodeView(node).allocatable
+    allocatable = _empty_view(node).allocatable
     return all(
         allocatable.get(name, 0) >= amount for name, amount in pod.requests.items() if amount
     )
@@ -236,8 +259,8 @@ def _fits_empty_node(pod: PodView, node: Node) -> bool:
 
 def _has_grown(pod: PodView, old: Node, new: Node) -> bool:
     """Return whether the node's allocatable amount rose for a resource that the pod requests."""
-    before = NodeView(old).allocatable
-    after = NodeView(new).allocatable
+    before = _empty_view(old).allocatable
+    after = _empty_view(new).allocatable
     return any(
         after.get(name, 0) > before.get(name, 0) for name, amount in pod.requests.items() if amount
     )

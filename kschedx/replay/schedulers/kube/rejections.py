@@ -16,12 +16,15 @@ import copy
 from collections import Counter
 from collections.abc import Callable, Collection, Hashable, Iterable, Mapping, Sequence
 from functools import lru_cache
+from itertools import filterfalse
 from typing import Final
 
-from kschedx.base.overlay import changed_keys
+from kschedx.base.overlay import changed_keys, changed_keys_in_any_order
+from kschedx.base.record import Record
 from kschedx.base.work import Units, charge_work
 from kschedx.model.api.policy import PodDisruptionBudget
 from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.views.indexes import taints_and_labels
 from kschedx.model.cluster.views.node_view import NodeView
 from kschedx.model.cluster.views.pod_view import PodView
 from kschedx.replay.engine.attempt import PreemptionCandidate
@@ -54,6 +57,26 @@ The limit for the whole cache is this number plus the current number of waiting 
 """
 
 
+class NodeChanges(Record):
+    """The nodes that differ between two states of the cluster."""
+
+    names: Collection[str]
+    """The nodes that were changed, added or removed."""
+    with_same_object: frozenset[str]
+    """Those of `names` that differ only in their pods."""
+
+    @classmethod
+    def between(cls, old: Mapping[str, NodeView], new: Mapping[str, NodeView]) -> NodeChanges:
+        names = changed_keys_in_any_order(old, new)
+        with_same_object = set()
+        for name in names:
+            before = old.get(name)
+            after = new.get(name)
+            if before is not None and after is not None and before.node is after.node:
+                with_same_object.add(name)
+        return cls(names, frozenset(with_same_object))
+
+
 class FilterResultCache:
     """A cache of each node's filter result for one pod spec.
 
@@ -83,6 +106,8 @@ class FilterResultCache:
         """Names of the nodes that no filter rejects, but where some filter was not evaluated."""
         self._by_node: dict[str, _Rejection] = {}
         """The results of the nodes that reject the pod, by node name."""
+        self._ruled_out: set[str] = set()
+        """Names of the nodes whose taints, cordon or labels alone reject the pod."""
         self.outcomes: dict[str, FilterResult] = {}
         """The nodes on which preemption could help, by name. Every value is UNSCHEDULABLE."""
         self._by_view: dict[Hashable, _Rejection] = {}
@@ -102,6 +127,9 @@ class FilterResultCache:
         """
         self._ignoring_pods = {plugin.name for plugin, _ in filters.leading_label_plugins()}
         """The plugins at the start of the filter order that do not look at a node's pods."""
+        self._deciding_labels = filters.deciding_labels()
+        self._by_taints_and_labels: dict[Hashable, _Rejection] = {}
+        """The rejections by those plugins, by the node's group in `taints_and_labels`."""
         self._reading_one_node = {plugin.name for plugin, _ in filters.leading_node_plugins()}
         """The plugins at the start of the filter order that read only the pod and one node."""
 
@@ -117,12 +145,15 @@ class FilterResultCache:
             names = group.causes_by_node  # keyed by node name
             self._record(names, _summarize_trace(group.template_trace))
 
-    def update(self, pod: PodView, cluster: ClusterView, differing: Collection[str]) -> None:
+    def update(self, pod: PodView, cluster: ClusterView, changes: NodeChanges) -> None:
         """Run the filters again on the nodes that have changed.
 
-        `differing` names the nodes that differ between `self.nodes` and `cluster`, including added
-        and removed ones. Raises CycleError if the scheduling cycle fails.
+        `changes` are those between `self.nodes` and `cluster`. Raises CycleError if the scheduling
+        cycle fails.
         """
+        differing = changes.names
+        # A rejection for taints, cordon or labels holds while the Node object stays the same.
+        still_rejecting = self._ruled_out & changes.with_same_object
         old_nominated = self.filters.nominated_pods_by_node
         if old_nominated or cluster.nominated_pods:
             # Filters count the pods nominated to a node, so a new nomination changes the node too.
@@ -133,22 +164,19 @@ class FilterResultCache:
                 for name in {**old_nominated, **new_nominated}
                 if old_nominated.get(name) != new_nominated.get(name)
             ]
+            still_rejecting |= self._ruled_out.intersection(with_other_nominations).difference(
+                differing
+            )
             differing = dict.fromkeys([*differing, *with_other_nominations])
         charge_work(Units.NODE_OR_POD_PASSED * len(differing))
 
-        old_nodes = self.nodes
         self.nodes = cluster.nodes
         to_filter = []
-        for name in differing:
+        for name in filterfalse(still_rejecting.__contains__, differing):
             node = self.nodes.get(name)
             if node is None:
                 self._forget(name)
-                continue
-            # A rejection for taints, cordon or labels holds while the Node object stays the same.
-            still_rejects = (
-                self._rejects_regardless_of_pods(name) and old_nodes[name].node is node.node
-            )
-            if not still_rejects:
+            else:
                 to_filter.append(node)
         if not to_filter:
             return
@@ -161,11 +189,6 @@ class FilterResultCache:
             elif outcome is FilterResult.UNSCHEDULABLE:
                 # The node rejects the pod as before, but it may have other pods to evict now.
                 self.preemption_decisions = {}
-
-    def _rejects_regardless_of_pods(self, name: str) -> bool:
-        """Return whether the node's taints, cordon or labels alone reject the pod."""
-        plugin, _, _ = self._by_node.get(name, _FITS)
-        return plugin in self._ignoring_pods
 
     def _filter(
         self, pod: PodView, cluster: ClusterView, nodes: Sequence[NodeView]
@@ -180,9 +203,7 @@ class FilterResultCache:
             for node in nodes
         }
         uncached = [node for node in nodes if cache_keys[node] not in cache]
-        results = {
-            node: _summarize_trace(self.filters.trace(node, every=False)) for node in uncached
-        }
+        results = {node: self._run_filters(node) for node in uncached}
         if self._prepare is not None:
             # The state of `self.filters` is outdated, except for the leading filters that read only
             # the pod and one node. Unless one of those has rejected a node, use fresh filters.
@@ -197,6 +218,18 @@ class FilterResultCache:
         for node, rejection in results.items():
             cache[cache_keys[node]] = rejection
         return [(node, cache[key]) for node, key in cache_keys.items()]
+
+    def _run_filters(self, node: NodeView) -> _Rejection:
+        """Filter a node, unless one with the same taints and labels was rejected for them."""
+        (group,) = taints_and_labels(self._deciding_labels, node)
+        if rejection := self._by_taints_and_labels.get(group):
+            charge_work(Units.NODE_FILTERED)  # in place of the run that it saves
+            return rejection
+        rejection = _summarize_trace(self.filters.trace(node, every=False))
+        plugin, _, outcome = rejection
+        if plugin in self._ignoring_pods and outcome > FilterResult.NOT_CHECKED:
+            self._by_taints_and_labels[group] = rejection
+        return rejection
 
     def with_remaining_filters(self, filters: Filters, cluster: ClusterView) -> FilterResultCache:
         """Return the results of all of a pod's `filters`, where this cache covers only the first.
@@ -213,6 +246,7 @@ class FilterResultCache:
         complete.fitting_nodes = set()
         complete.not_checked = set()
         complete._by_node = {}
+        complete._ruled_out = set()
         complete._node_counts = self._node_counts.copy()
         complete.outcomes = {}
         # A nominated pod or a filter that was not evaluated sets a node apart from all others.
@@ -247,6 +281,7 @@ class FilterResultCache:
         self.preemption_decisions = {}
         self.fitting_nodes.discard(name)
         self.not_checked.discard(name)
+        self._ruled_out.discard(name)
         self.outcomes.pop(name, None)
         rejection = self._by_node.pop(name, None)
         if rejection is not None:
@@ -254,10 +289,12 @@ class FilterResultCache:
 
     def _record(self, names: Collection[str], rejection: _Rejection) -> None:
         """Store one filter result for all the named nodes, which must not have a result yet."""
-        _, _, outcome = rejection
+        plugin, _, outcome = rejection
         if outcome > FilterResult.NOT_CHECKED:  # worse than unknown: the nodes reject the pod
             self._by_node.update(dict.fromkeys(names, rejection))
             self._node_counts[rejection] += len(names)
+            if plugin in self._ignoring_pods:
+                self._ruled_out.update(names)
             if outcome is FilterResult.UNSCHEDULABLE:
                 self.outcomes.update(dict.fromkeys(names, FilterResult.UNSCHEDULABLE))
         else:

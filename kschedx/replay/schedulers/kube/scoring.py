@@ -94,10 +94,13 @@ def _raw_scores(plugin: ScorePlugin, state: Any, nodes: Sequence[NodeView]) -> d
     cache = _score_cache(repr(plugin), state)
     if len(cache) > _MAX_CACHED_LOADS:
         cache.clear()
+    scores = {}
     for node in nodes:
-        if node.load not in cache:
-            cache[node.load] = plugin.score(state, node)
-    return {node.name: cache[node.load] for node in nodes}
+        load = node.load
+        if load not in cache:
+            cache[load] = plugin.score(state, node)
+        scores[node.name] = cache[load]
+    return scores
 
 
 @lru_cache(maxsize=32)

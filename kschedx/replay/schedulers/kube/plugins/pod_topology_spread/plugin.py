@@ -311,7 +311,10 @@ class SpreadScores(Record):
         """
         slots = {constraint.counts_index for constraint in constraints}
         counts: list[dict[str, int]] = [{} for _ in slots]
-        scored = [node for node in nodes if not all_keys or has_all_keys(node, constraints)]
+        ignored: frozenset[str] = frozenset()
+        if all_keys:
+            ignored = frozenset(node.name for node in nodes if not has_all_keys(node, constraints))
+        scored = [node for node in nodes if node.name not in ignored] if ignored else nodes
         domain_counts = _add_domains(constraints, scored, counts)
         node_affinity = RequiredNodeAffinity.of(pod.pod)
 
@@ -336,31 +339,29 @@ class SpreadScores(Record):
 
         # The formula is upstream's topologyNormalizingWeight.
         weights = tuple(math.log(size + 2) for size in domain_counts)
-        ignored = frozenset(node.name for node in nodes) - {node.name for node in scored}
         return cls(constraints, tuple(counts), weights, ignored, matching)
 
 
 def _add_domains(
     constraints: Sequence[SpreadConstraint],
-    scored: Iterable[NodeView],
+    scored: Sequence[NodeView],
     counts: Sequence[dict[str, int]],
 ) -> list[int]:
     """Add the topology domains of the `scored` nodes to `counts`, each with a count of 0.
 
     Returns the number of new domains for each constraint.
     """
-    sizes = [0] * len(constraints)
-    for node in scored:
-        for index, constraint in enumerate(constraints):
-            if constraint.topology_key == HOSTNAME:
-                # Each node is its own domain. Its pods are counted in `SpreadScores.matching`.
-                sizes[index] += 1
-                continue
-            domains = counts[constraint.counts_index]
-            domain = node.labels.get(constraint.topology_key, "")
-            if domain not in domains:
-                domains[domain] = 0
-                sizes[index] += 1
+    sizes = []
+    for constraint in constraints:
+        key = constraint.topology_key
+        if key == HOSTNAME:
+            # Each node is its own domain. Its pods are counted in `SpreadScores.matching`.
+            sizes.append(len(scored))
+            continue
+        domains = counts[constraint.counts_index]
+        known_count = len(domains)
+        domains.update({node.labels.get(key, ""): 0 for node in scored})
+        sizes.append(len(domains) - known_count)
     return sizes
 
 
