@@ -103,6 +103,28 @@ def test_each_section_is_in_the_text_and_on_the_page_and_its_proofs_resolve(comm
         assert json.loads(render_proof(report, statement.proof))["proof"] == statement.proof
 
 
+@pytest.mark.parametrize(("replicas", "heading"), [(1, "The pod"), (2, "The pods")])
+def test_the_heading_on_a_page_agrees_with_the_number_of_pods(replicas, heading, tmp_path):
+    container = {"name": "c", "image": "app:1", "resources": {"requests": {"cpu": "500"}}}
+    owner = {"apiVersion": "batch/v1", "kind": "Job", "name": "big", "controller": True}
+    pods = [
+        {
+            "apiVersion": "v1",
+            "kind": "Pod",
+            "metadata": {"name": f"big-{index}", "namespace": "huge", "ownerReferences": [owner]},
+            "spec": {"containers": [container]},
+            "status": {"phase": "Pending"},
+        }
+        for index in range(replicas)
+    ]
+    file = tmp_path / "pods.json"
+    file.write_text(json.dumps({"apiVersion": "v1", "kind": "List", "items": pods}))
+
+    page = printed(f"why -n huge -f example:idle -f {file} --no-fixes", "-o", "html")
+
+    assert f">{heading}</h4>" in page
+
+
 def test_markup_in_any_block_stays_text():
     name = "<img src=x>[bold]a[/bold]"
     table = Table([(name, Line(name), bullets([name]))], columns=[name] * 3, footnotes=[name])

@@ -10,7 +10,7 @@ from collections.abc import Iterator
 from typing import Final
 
 from kschedx.base.record import replace
-from kschedx.base.words import format_count, join_names
+from kschedx.base.words import format_count, inflect, join_names
 from kschedx.diagnosis.autoscaling.report import ScaleUpReport
 from kschedx.diagnosis.reported.recorded import RecordedMessage
 from kschedx.diagnosis.topic import Topic
@@ -107,7 +107,8 @@ def _pod_details(pod: Explanation, proof: str) -> Iterator[Section]:
         )
     if pod.closest is not None:
         yield section(Drawing(Picture.CLOSEST_NODE, pod), name="Closest node")
-    yield section(Paragraphs(list(_opening_lines(pod, proof))), name="The pod")
+    name = inflect(len(pod.pods), "The pod", "The pods")
+    yield section(Paragraphs(list(_opening_lines(pod, proof))), name=name)
     yield _placement_section(pod, proof)
     if pod.recorded is not None:
         yield _recorded_section(pod.recorded, _status_of(pod), f"{proof}/recorded")
