@@ -92,7 +92,7 @@ picture: $(VENV)/.installed
 	$(VENV)/bin/kschedx simulate-upgrade sts/db -f example:upgrade --quiet -o html > build/page.html || [ $$? = 1 ]
 	chromium --headless --disable-gpu --disable-background-networking --disable-sync --hide-scrollbars \
 	  $(if $(filter 0,$(shell id -u)),--no-sandbox) --user-data-dir=build/chromium \
-	  --window-size=1100,1300 --screenshot=docs/page.png file://$(CURDIR)/build/page.html
+	  --window-size=1100,1640 --screenshot=docs/page.png file://$(CURDIR)/build/page.html
 
 # twine has an environment of its own: only a release needs it.
 dist: $(VENV)/.installed-dev
