@@ -12,7 +12,7 @@ from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, Final
 
 from kschedx.base.record import replace
-from kschedx.base.work import work_done
+from kschedx.base.work import extra_work_limit_in_allowance, work_done
 from kschedx.changes.deploy.target import Target, start_obstacles
 from kschedx.changes.detection.failed_starts import new_start_obstacles
 from kschedx.changes.detection.other_times import with_other_times
@@ -30,14 +30,21 @@ from kschedx.replay.simulate.orders import (
     MAX_RUNS,
     Choices,
     Exploration,
+    TieOrder,
     explore,
     work_share_for_cluster,
 )
 from kschedx.replay.simulate.other_pods import may_run_on
 from kschedx.replay.simulate.placing import find_fitting_node, find_node_with_alternatives
 from kschedx.replay.simulate.pod_limit import exceeds_any_cluster
-from kschedx.replay.simulate.sampling import may_vary, sample_effects
+from kschedx.replay.simulate.sampling import is_too_large_to_repeat, may_vary, sample_effects
 from kschedx.replay.simulate.scenario import Scenario, Simulated
+from kschedx.replay.simulate.ties import (
+    creates_pods_of_several_workloads,
+    has_ties,
+    shuffled_orders,
+    waiting_pod_competes,
+)
 from kschedx.replay.simulate.world import World
 
 if TYPE_CHECKING:
@@ -65,11 +72,11 @@ def simulate_orders(
 
     `detect` is the function with which the result later finds its risks and doubts.
     """
-    explored, runs = _explore(scenario, options.event_order, _orders_worth_trying)
+    samples = options.samples_more_orders and options.event_order == "both"
+    explored, runs = _explore(scenario, options.event_order, _orders_worth_trying, ties=samples)
     rollouts = _analyse_rollouts(runs, options)
     drain = _analyse_drain(runs)
     runs = _deciding_runs(runs, [*filter(None, [drain]), *rollouts])
-    samples = options.samples_more_orders and options.event_order == "both"
     effects, is_one_of_many = _effects_over_orders(runs, samples=samples)
     search = Search(explored.runs, explored.complete, max(MAX_RUNS, explored.runs))
     result = ChangeResult(options, detect, runs, effects, rollouts, drain, search, is_one_of_many)
@@ -96,7 +103,8 @@ def simulate_without_analysis(
         affordable = _WORK_WITHOUT_ANALYSIS // max(work_done() - start, 1)
         return min(_orders_without_analysis(first), max(affordable, _ORDERS_IF_LARGE))
 
-    _, runs = _explore(scenario, "both", runs_after)
+    is_small_cluster = len(scenario.snapshot.all(Node)) <= chance.MAX_NODES_FOR_SAMPLING
+    _, runs = _explore(scenario, "both", runs_after, ties=is_small_cluster)
     samples = any(needs_samples(run.world) for run in runs)
     effects, _ = _effects_over_orders(runs, samples=samples)
     worse = with_other_times(runs[0], effects)
@@ -104,13 +112,56 @@ def simulate_without_analysis(
 
 
 def _explore(
-    scenario: Scenario, order: str, runs_after: Callable[[Simulated], int]
+    scenario: Scenario, order: str, runs_after: Callable[[Simulated], int], *, ties: bool
 ) -> tuple[Exploration[Simulated], list[Simulated]]:
-    """Search for an order of events that fails. Return the search and its runs, worst first."""
+    """Search for an order of events that fails. Return the search and its runs, worst first.
+
+    With `ties`, simultaneous events also come in other orders if pods race for room.
+    """
     share = _SHARE_OF_ORDERS * work_share_for_cluster(len(scenario.snapshot.all(Node)))
     explored = explore(scenario.simulate, order, share=share, runs_after=runs_after)
+    if ties and _may_race_for_room(explored.worst):
+        explored = _with_other_tie_orders(explored)
     others = (run for run in explored.all_runs if run is not explored.worst)
     return explored, [explored.worst, *others]
+
+
+def _may_race_for_room(run: Simulated) -> bool:
+    """Return whether another `TieOrder` may give room to another workload, and is affordable."""
+    world = run.world
+    is_too_costly = _is_large_drain(run) or is_too_large_to_repeat(run.result)
+    if is_too_costly or not world.settled or not has_ties(world):
+        return False
+    if waiting_pod_competes(world):
+        return True
+    return creates_pods_of_several_workloads(world) and pods_compete(world)
+
+
+def _with_other_tie_orders(explored: Exploration[Simulated]) -> Exploration[Simulated]:
+    """Add the runs that end in a new way if simultaneous events come in another order.
+
+    The reversed order shows whether ties matter. Only then are they shuffled too, since a third
+    rival is the first in neither order.
+    """
+    first = explored.worst
+    known_endings = set(map(_ending, explored.all_runs or [first]))
+    is_out_of_work = extra_work_limit_in_allowance(1)
+    for choices in (Choices(tie_order=TieOrder.REVERSED), *shuffled_orders(first.world)):
+        run = first.scenario.simulate(choices)
+        if run.world.settled and _ending(run) not in known_endings:
+            known_endings.add(_ending(run))
+            explored = explored.with_run(run)
+        elif choices.tie_order is TieOrder.REVERSED:
+            break
+        if is_out_of_work():
+            break
+    return explored
+
+
+def _ending(run: Simulated) -> tuple[bool, frozenset[tuple[Owner, int]]]:
+    """Return whether a run succeeds, and the Ready pods of the workloads that gain or lose some."""
+    changed = (effect for effect in run.effects if effect.after.min != effect.before)
+    return run.succeeds, frozenset((effect.owner, effect.after.min) for effect in changed)
 
 
 def with_targets_and_commands(result: ChangeResult) -> ChangeResult:

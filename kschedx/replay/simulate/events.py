@@ -15,6 +15,7 @@ from kschedx.base.record import Record, field
 from kschedx.model.cluster.clock import Seconds
 from kschedx.model.cluster.workloads.ownership import Owner
 from kschedx.replay.simulate.live_pod import LivePod
+from kschedx.replay.simulate.orders import Choices, TieOrder
 
 STOPPED: Final = "stopped"
 """Event code for a deleted pod whose containers have stopped."""
@@ -37,6 +38,8 @@ AUTOSCALER: Final = "autoscaler"
 
 The step is either a scan of the pending pods or a new node that becomes ready.
 """
+_EVENTS_OF_PODS: Final = (STARTED, STOPPED, GONE, EVICTION)
+"""The events that happen to many pods at once, in an order that nobody controls."""
 
 
 class Disruption(enum.StrEnum):
@@ -97,7 +100,7 @@ class PlannedEvent(NamedTuple):
     name: str
     """A string that decides the order of events that are due at the same time.
 
-    It is the pod's key if the event removes a pod, and empty otherwise.
+    In the usual `TieOrder`, it is the pod's key if the event removes a pod, and empty otherwise.
     """
     number: int
     """A counter that keeps otherwise equal events in the order in which they were planned."""
@@ -114,7 +117,8 @@ class PlannedEvent(NamedTuple):
 class EventQueue:
     """A priority queue of the events that are planned in one simulation."""
 
-    def __init__(self) -> None:
+    def __init__(self, choices: Choices) -> None:
+        self._choices = choices
         self._heap: list[PlannedEvent] = []
         self._added = 0
 
@@ -122,6 +126,8 @@ class EventQueue:
         """Plan an event for the time `at`. `code` is one of the constants in this module."""
         name = str(subject) if code == GONE else ""
         self._added += 1
+        if self._choices.tie_order is not TieOrder.USUAL and code in _EVENTS_OF_PODS:
+            name = self._choices.tie_key(f"{name} {self._added:09}")
         heapq.heappush(self._heap, PlannedEvent(at, name, self._added, code, subject, uid))
 
     def next_at(self) -> Seconds | None:

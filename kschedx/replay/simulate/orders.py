@@ -10,15 +10,18 @@ The same rollout can finish on one day and get stuck on another, because Kuberne
 * which of several nodes gets a free volume,
 * how often a quota has rejected a controller's request,
 * whether a new pod is tried together with the pending pods or after them,
-* how each `Race` ends.
+* how each `Race` ends,
+* which of several simultaneous events comes first: the `TieOrder`.
 
 Everything else follows from the rules, so these choices fully describe an order of events. At each
 such point, the simulation calls `Choices.choose`. `explore` repeats the simulation with other
-answers, to find out whether the result depends on them.
+answers, to find out whether the result depends on them. Ties are too many for that, so one
+`TieOrder` decides all of them.
 """
 
 from __future__ import annotations
 
+import sys
 from collections import deque
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field
@@ -93,6 +96,15 @@ RACING_KINDS: Final = frozenset({"CloneSet", "StatefulSet.apps.kruise.io", "Lead
 """The kinds whose real controllers showed these races. They are not tried for others."""
 
 
+class TieOrder(Enum):
+    """The order of simultaneous events, of controllers with work, and of equal Pending pods."""
+
+    USUAL = auto()
+    """By name, or in the order in which they were planned or created."""
+    REVERSED = auto()
+    SHUFFLED = auto()
+
+
 @dataclass
 class Choices:
     """The choices that define one order of events in a simulation.
@@ -120,6 +132,7 @@ class Choices:
     """Whether a sample also varies what only matters to preemption: see `chance.py`."""
     lags_once_in: int = 0
     """The scheduler or a controller is late once in this many times; 0 if they never are."""
+    tie_order: TieOrder = TieOrder.USUAL
     made: list[int] = field(default_factory=list)
     """The index of the option that each choice has taken so far."""
     option_counts: list[int] = field(default_factory=list)
@@ -164,14 +177,26 @@ class Choices:
         """Return whether the scheduler or a controller is late this time."""
         return bool(self.lags_once_in) and self.choose(self.lags_once_in) == 0
 
+    def tie_key(self, name: str) -> str:
+        """Return a key that sorts simultaneous things by `tie_order`, given their usual key."""
+        if self.tie_order is TieOrder.USUAL:
+            return name
+        if self.tie_order is TieOrder.SHUFFLED:
+            return f"{self.choose(1000):03}"
+        # The last character puts "web" after "web-1", which its end would otherwise precede.
+        return "".join(chr(sys.maxunicode - ord(character)) for character in f"{name}\0")
+
     def repeat(self) -> Choices:
         """Return new Choices that repeat this order of events in another simulation."""
-        return Choices(tuple(self.made), takes_last_option=self.takes_last_option)
+        return Choices(
+            tuple(self.made), takes_last_option=self.takes_last_option, tie_order=self.tie_order
+        )
 
     @property
     def least_favourable(self) -> bool:
         """Whether every choice took option 0, the one most likely to make the scenario fail."""
-        return not self.takes_last_option and not any(self.made)
+        is_usual = self.tie_order is TieOrder.USUAL
+        return is_usual and not self.takes_last_option and not any(self.made)
 
     @property
     def sample_count(self) -> int:
@@ -252,6 +277,16 @@ class Exploration[R: Run](Record):
     """Whether all possible orders of events were simulated."""
     all_runs: tuple[R, ...] = ()
     """Every simulation of the search; empty if no search followed the first one."""
+
+    def with_run(self, run: R) -> Exploration[R]:
+        """Return the search with one more simulation, whose order it would not have tried."""
+        return Exploration(
+            worst=run if self.worst.succeeds and not run.succeeds else self.worst,
+            best=run if run.succeeds and not self.best.succeeds else self.best,
+            runs=self.runs + 1,
+            complete=False,
+            all_runs=(*(self.all_runs or [self.worst]), run),
+        )
 
 
 def work_share_for_cluster(nodes: int) -> float:

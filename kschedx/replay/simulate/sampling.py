@@ -59,14 +59,11 @@ def sample_effects(
     differently. `first` is a finished simulation, which shows how much effort one order takes.
     """
     orders = list(known)
-    has_many_nodes = len(first.world.initial.cluster.nodes) > chance.MAX_NODES_FOR_SAMPLING
-    has_reached_pod_limit = any(first.world.unsimulated_pods.values())
-    is_large = has_many_nodes or has_reached_pod_limit
+    is_large = _is_large(first)
     effects = combine_across_orders(orders)
     if not may_vary(effects):
         return SampledEffects(effects)
-    if is_large and first.work > _SHARE_IF_LARGE * MAX_EXTRA_WORK:
-        # A single further order would exceed the budget.
+    if is_too_large_to_repeat(first):
         return SampledEffects(effects, is_one_of_many=len(orders) == 1)
 
     is_out_of_work = extra_work_limit_in_allowance(_SHARE_IF_LARGE if is_large else _SHARE_OF_WORK)
@@ -89,6 +86,18 @@ def sample_effects(
         if _serious_numbers(effects) != _serious_numbers(previous_effects):
             samples_at_last_change = number + 1
     return SampledEffects(effects, is_one_of_many=len(orders) == 1)
+
+
+def is_too_large_to_repeat(simulation: Result) -> bool:
+    """Return whether a single further order of events would exceed the budget for samples."""
+    return _is_large(simulation) and simulation.work > _SHARE_IF_LARGE * MAX_EXTRA_WORK
+
+
+def _is_large(simulation: Result) -> bool:
+    world = simulation.world
+    has_many_nodes = len(world.initial.cluster.nodes) > chance.MAX_NODES_FOR_SAMPLING
+    has_reached_pod_limit = any(world.unsimulated_pods.values())
+    return has_many_nodes or has_reached_pod_limit
 
 
 def _samples_to_settle(effects: Effects, first: Result) -> int:

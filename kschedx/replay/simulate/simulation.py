@@ -48,7 +48,7 @@ from kschedx.replay.simulate.events import (
     PlannedEvent,
 )
 from kschedx.replay.simulate.live_pod import LivePod
-from kschedx.replay.simulate.orders import Race
+from kschedx.replay.simulate.orders import Race, TieOrder
 from kschedx.replay.simulate.world import World
 
 if TYPE_CHECKING:
@@ -152,6 +152,10 @@ class Simulation:
 
         The real queue sorts them by their last failure, which the snapshot does not show.
         """
+        choices = self.world.choices
+        if choices.tie_order is not TieOrder.USUAL:
+            keys = {view.key: choices.tie_key(f"{place:09}") for place, view in enumerate(waiting)}
+            return sorted(waiting, key=lambda view: (-view.priority, keys[view.key]))
         if not any(self._order_matters(one, other) for one, other in pairwise(waiting)):
             return waiting
         # In the order in which they were created, or in reverse.

@@ -77,12 +77,12 @@ class WorldState:
         """Time of the last change to the cluster, such as that of a pod or a workload."""
         self.pods_changed_at: Seconds = -(10**9)
         """Time of the last change to a pod or node. Such a change may let pending pods fit."""
-        self.event_queue = EventQueue()
-        """The events that are planned for later, such as the stop of a deleted pod."""
         self.choices = choices or Choices()
         """The answers to what Kubernetes leaves open, which together define an order of events."""
         self.choose = self.choices.choose
         """Function that takes a number of equally valid options, and returns the index of one."""
+        self.event_queue = EventQueue(self.choices)
+        """The events that are planned for later, such as the stop of a deleted pod."""
         self.scheduler_waits_for: Owner | None = None
         """The controller that must create its next pod before the scheduler continues, or None.
 
@@ -115,7 +115,7 @@ class WorldState:
         self.new_workloads: set[Owner] = set()
         """Workloads that are created during the simulation, and so have no pods in the snapshot."""
         self.deleted_workloads: set[Owner] = set()
-        self.dirty = SyncQueue()
+        self.dirty = SyncQueue(self.choices)
         """The workloads whose controllers need to sync."""
         self.changed_pods: dict[str, LivePod] = {}
         """Pods that have changed since the last sync of the disruption controller."""

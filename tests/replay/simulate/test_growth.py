@@ -17,6 +17,7 @@ from kschedx.replay.autoscalers.karpenter.daemons import DaemonPodIndex
 from kschedx.replay.schedulers.kube.cycle import KubeScheduler
 from kschedx.replay.simulate.failure import FailNodes
 from kschedx.replay.simulate.orders import Choices
+from kschedx.replay.simulate.orders import Choices
 from kschedx.replay.simulate.sync_queue import SyncQueue
 from tests.builders import control_plane
 from tests.loading import snapshot_from_objects
@@ -175,7 +176,7 @@ def test_effects_of_a_lost_node_do_not_look_at_the_other_pods_of_daemon_sets():
 
 def test_workloads_sync_in_sorted_order_and_once_even_if_they_were_removed_and_queued_again():
     first, second, third = (Owner("Deployment", "default", name) for name in "abc")
-    queue = SyncQueue()
+    queue = SyncQueue(Choices())
     for owner in (third, second, first, third):
         queue[owner] = None
     del queue[first], queue[second]

@@ -1,0 +1,62 @@
+"""`try` foresees each step of a walk: 25 random kubectl commands in a row on a real control plane.
+
+Nobody resets the cluster between the steps, so many begin with workloads that are broken already.
+"""
+
+import json
+import lzma
+from functools import cache
+
+import pytest
+
+from tests.case_files import FIXTURES
+from tests.changes.detection.recordings import tried
+
+WALKS = sorted(path.name.removesuffix(".json.xz") for path in FIXTURES.glob("walks/*.json.xz"))
+STEPS_PER_WALK = 25
+TIMING = "--start-seconds=1", "--stop-seconds=1"
+"""The times of the recordings."""
+
+
+@cache
+def steps_of(walk):
+    return json.loads(lzma.decompress((FIXTURES / "walks" / f"{walk}.json.xz").read_bytes()))
+
+
+def ready_pods(items, workload):
+    pods = (item for item in items if item["kind"] == "Pod")
+    return sum(
+        pod["metadata"]["labels"]["app"] == workload and pod["status"]["phase"] == "Running"
+        for pod in pods
+    )
+
+
+@pytest.mark.parametrize("number", range(STEPS_PER_WALK))
+@pytest.mark.parametrize("walk", WALKS)
+def test_step_of_a_walk_ends_as_predicted(walk, number, tmp_path):
+    step = steps_of(walk)[number]
+    file = tmp_path / "cluster.json"
+    file.write_text(json.dumps({"apiVersion": "v1", "kind": "List", "items": step["before"]}))
+
+    report = tried(("-f", str(file), "--complete"), step["script"], "--no-fixes", *TIMING)
+
+    verdict = report["assessment"]["verdict"]
+    assert verdict != "not-checked", report["message"]
+    predicted = {effect["workload"]["name"]: effect["after"] for effect in report["effects"]}
+    # The first cluster of a walk is healthy. Each later one is the end of the step before.
+    earlier = steps_of(walk)[number - 1]["after"] if number else {}
+    worse = []
+    for name, state in step["after"].items():
+        before = ready_pods(step["before"], name)
+        ready = predicted.get(name, {"min": before, "max": before})
+        assert ready["min"] <= state["ready"] <= ready["max"], (name, report["message"])
+        was_well = earlier.get(name, {"well": True})["well"]
+        if not state["well"] and (was_well or state["ready"] < min(before, state["wanted"])):
+            worse.append(name)
+    if verdict == "ok":
+        assert (worse, step["error"]) == ([], "")
+    if not step["error"]:
+        assert verdict != "refused"
+        for risk in report["assessment"]["risks"]:
+            if risk["verdict"] == "stuck" and risk["isCertain"] and risk.get("workload"):
+                assert not step["after"].get(risk["workload"]["name"], {}).get("well"), risk
