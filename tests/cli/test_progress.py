@@ -3,6 +3,7 @@
 import io
 import threading
 import time
+from contextlib import contextmanager
 from unittest import mock
 
 import pytest
@@ -17,44 +18,110 @@ class Terminal(io.StringIO):
         return True
 
 
-def shown(stream: io.StringIO, seconds: float, *, quiet: bool = False) -> str:
-    with progress.progress_bar(stream, "reading", quiet=quiet) as on_progress:
-        on_progress("pods", 500, 1_200)
-        time.sleep(seconds)
-        on_progress("pods", 1_200, 1_200)
-    return stream.getvalue()
-
-
-def test_no_progress_bar_without_a_terminal(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(progress, "QUIET_SECONDS", 0.0)
-
-    assert shown(io.StringIO(), 0.3) == ""
-
-
-def test_no_progress_bar_with_quiet(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(progress, "QUIET_SECONDS", 0.0)
-
-    assert shown(Terminal(), 0.3, quiet=True) == ""
-
-
-def test_no_progress_bar_for_a_short_wait() -> None:
-    assert shown(Terminal(), 0.0) == ""
-
-
-def test_progress_bar_shows_the_count_during_a_long_wait(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Earlier steps of the command count, too."""
-    monkeypatch.setattr(progress, "_BEGAN", time.monotonic() - progress.QUIET_SECONDS)
-    monkeypatch.setattr(progress, "_FLICKER_SECONDS", 0.0)
-
-    assert "500 of 1,200" in shown(Terminal(), 0.5)
-
-
 def terminal_without_delay(monkeypatch: pytest.MonkeyPatch) -> Terminal:
+    """Return a terminal for stderr, on which each step is drawn at its beginning and its end."""
+
+    @contextmanager
+    def at_both_ends(draw, delay, interval):
+        draw()
+        yield
+        draw()
+
     terminal = Terminal()
     monkeypatch.setenv("TERM", "xterm")
     monkeypatch.setattr("sys.stderr", terminal)
-    monkeypatch.setattr(threading.Timer, "start", lambda timer: timer.function())
+    monkeypatch.setattr(progress, "_repeated", at_both_ends)
     return terminal
+
+
+def shown(stream: io.StringIO, *, quiet: bool = False, what: str = "pods") -> str:
+    with progress.progress_bar(stream, "reading", quiet=quiet) as on_progress:
+        on_progress(what, 600, 1_200)
+    return stream.getvalue()
+
+
+def screen_of(text: str) -> list[str]:
+    """Return the lines that a terminal shows after this output."""
+    lines = []
+    for written in text.split("\n"):
+        line = ""
+        for part in written.split("\r"):
+            line = part + line[len(part) :]
+        lines.append(line.rstrip())
+    return lines
+
+
+def test_no_progress_without_a_terminal_or_with_quiet(monkeypatch: pytest.MonkeyPatch) -> None:
+    terminal = terminal_without_delay(monkeypatch)
+
+    assert shown(io.StringIO()) == ""
+    assert shown(terminal, quiet=True) == ""
+    monkeypatch.setenv("TERM", "dumb")
+    assert shown(terminal) == ""
+
+
+def test_no_progress_for_a_short_wait(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("TERM", "xterm")
+    monkeypatch.setattr(progress, "_BEGAN", time.monotonic())
+    monkeypatch.setattr(progress, "QUIET_SECONDS", 3600)
+
+    assert shown(Terminal()) == ""
+
+
+def test_a_thread_draws_while_the_step_is_busy(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Earlier steps of the command count towards the wait, too."""
+    monkeypatch.setenv("TERM", "xterm")
+    monkeypatch.setattr(progress, "_BEGAN", time.monotonic() - progress.QUIET_SECONDS)
+    terminal = Terminal()
+    is_drawn = threading.Event()
+    monkeypatch.setattr(terminal, "flush", is_drawn.set)
+
+    with progress.progress_bar(terminal, "reading"):
+        is_drawn.wait()
+
+    assert terminal.getvalue().startswith("\rreading (")
+
+
+def test_progress_shows_the_count_and_is_erased(monkeypatch: pytest.MonkeyPatch) -> None:
+    text = shown(terminal_without_delay(monkeypatch))
+
+    assert "[##########          ] 600 of 1,200 pods" in text
+    assert screen_of(text) == [""]
+
+
+def test_progress_never_wraps_or_controls_the_terminal(monkeypatch: pytest.MonkeyPatch) -> None:
+    text = shown(terminal_without_delay(monkeypatch), what="\x1b[2J\n" * 50)
+
+    assert max(map(len, text.split("\r"))) == 79
+    assert text.replace("\r", "").isprintable()
+
+
+def test_a_note_within_a_step_has_its_line_to_itself(monkeypatch: pytest.MonkeyPatch) -> None:
+    terminal = terminal_without_delay(monkeypatch)
+
+    with progress.progress_bar(terminal, "checking the manifests"), progress.hidden_progress():
+        terminal.write("note\n")
+
+    assert screen_of(terminal.getvalue()) == ["note", ""]
+
+
+@pytest.mark.parametrize("output", ["text", "json"])
+def test_a_rollout_counts_its_pods_and_leaves_only_the_answer(
+    output: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    command = f"try -f example:upgrade -o {output} kubectl -n prod rollout restart deploy/web"
+    screens = []
+    for options in (["--quiet"], []):
+        terminal = terminal_without_delay(monkeypatch)
+        monkeypatch.setattr("sys.stdout", terminal)
+        name, *words = command.split()
+        run([name, *options, *words])
+        screens.append(terminal.getvalue())
+    quiet, with_progress = screens
+
+    assert "\r" not in quiet
+    assert "simulated pods placed" in with_progress
+    assert screen_of(with_progress) == screen_of(quiet)
 
 
 @pytest.mark.parametrize(
@@ -69,6 +136,8 @@ def terminal_without_delay(monkeypatch: pytest.MonkeyPatch) -> Terminal:
         ("simulate-upgrade deploy/web --replicas max -f example:upgrade", "searching"),
         ("check example:upgrade -f example:pending", "checking"),
         ("check example:upgrade -f example:pending", "applying defaults"),
+        ("why -f example:pending --without pod/prod/api-7", "applying --with"),
+        ("why -f example:pending -o html", "writing the answer"),
         ("snapshot /dev/null -f example:pending", "saving"),
     ],
 )

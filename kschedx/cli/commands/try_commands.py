@@ -115,7 +115,7 @@ def try_commands(
     report_output.validate(no_fixes=no_fixes)
     timing = parse_timing(stop_seconds, start_seconds)
     asking.refuse_together_with({"-f": sources.filenames})
-    programs = ScriptPrograms(sources, may_download=download)
+    programs = ScriptPrograms(sources, may_download=download, quiet=display.quiet)
     script = _read_script(words or (), env or (), sources, programs)
     if not sources.filenames:
         # Read the cluster that the commands are for, which they may name with --context.

@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Any
 
 from kschedx.cli.arguments.command_line import repeatable_arguments
 from kschedx.cli.arguments.options import Display, OutputFormat, PageFormat
+from kschedx.cli.printing.progress import progress_bar
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -41,27 +42,29 @@ def write_report[Report](
     `target` is the command-line argument that the user has asked about, such as "deploy/web".
     `what_if` has the changes of the cluster that the report assumes, for JSON and YAML.
     """
-    if output == OutputFormat.JSON:
-        from kschedx.output.render.json import render_json
+    with progress_bar(sys.stderr, "writing the answer", quiet=display.quiet):
+        if output == OutputFormat.JSON:
+            from kschedx.output.render.json import render_json
 
-        sys.stdout.write(render_json(report, what_if))
-    elif output == OutputFormat.YAML:
-        from kschedx.output.render.yaml import render_yaml
+            text = render_json(report, what_if)
+        elif output == OutputFormat.YAML:
+            from kschedx.output.render.yaml import render_yaml
 
-        sys.stdout.write(render_yaml(report, what_if))
-    elif output is PageFormat.HTML:
-        from kschedx.output.render.html.report import render_html
-        from kschedx.output.reports.printable import printable_report
+            text = render_yaml(report, what_if)
+        elif output is PageFormat.HTML:
+            from kschedx.output.render.html.report import render_html
+            from kschedx.output.reports.printable import printable_report
 
-        sys.stdout.write(render_html(printable_report(report), source))
-    else:
-        from kschedx.base.record import replace
-        from kschedx.output.reports.printable import printable_report
+            text = render_html(printable_report(report), source)
+        else:
+            from kschedx.base.record import replace
+            from kschedx.output.reports.printable import printable_report
 
-        style = replace(
-            style_of_stdout(display, snapshot, details=details), source=source, target=target
-        )
-        sys.stdout.write(as_text(printable_report(report), style))
+            style = replace(
+                style_of_stdout(display, snapshot, details=details), source=source, target=target
+            )
+            text = as_text(printable_report(report), style)
+    sys.stdout.write(text)
 
 
 def what_if_of(snapshot: Snapshot | None) -> AssumedCluster | None:

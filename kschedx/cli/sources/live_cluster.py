@@ -24,7 +24,7 @@ from kschedx.cli.arguments.options import (
     Sources,
     parse_duration_option,
 )
-from kschedx.cli.printing.progress import progress_bar
+from kschedx.cli.printing.progress import hidden_progress, progress_bar
 
 if TYPE_CHECKING:
     from kschedx.input.live.access import ClusterAccess
@@ -107,7 +107,8 @@ class LiveCluster:
 
         event_scope = None if events is None else EventScope(*events)
         asked_namespace = None if event_scope is None else event_scope.namespace
-        cluster = self.access.connect()
+        with hidden_progress():  # a credentials plugin may prompt
+            cluster = self.access.connect()
         try:
             bar = progress_bar(sys.stderr, "reading the cluster", quiet=display.quiet)
             background_import = _import_why_in_background() if listener else nullcontext()

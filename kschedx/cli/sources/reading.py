@@ -23,7 +23,7 @@ from kschedx.base.errors import EXIT_USAGE, KschedxError, UsageError
 from kschedx.base.words import printable
 from kschedx.cli import garbage_collection
 from kschedx.cli.arguments.options import AutoscalerOptions, Display, Sources
-from kschedx.cli.printing.progress import progress_bar
+from kschedx.cli.printing.progress import hidden_progress, progress_bar
 from kschedx.cli.sources.live_cluster import EarlyViewBuilder, LiveCluster
 from kschedx.cli.sources.required_input import (
     RequiredInput,
@@ -190,7 +190,8 @@ def read_cluster_and_setup(
     if autoscaler is not None:
         setup = replace(setup, autoscaler=_autoscaler_settings(autoscaler))
     if with_reactions and (added_files or without):
-        snapshot, setup = _simulate_reactions(base, what_if, snapshot, setup)
+        with progress_bar(sys.stderr, "applying --with and --without", quiet=display.quiet):
+            snapshot, setup = _simulate_reactions(base, what_if, snapshot, setup)
 
     garbage_collection.resume_after_reading(snapshot)
     _print_notes(snapshot, setup, display)
@@ -493,6 +494,7 @@ def _scheduler_choice(sources: Sources) -> SchedulerChoice:
     return SchedulerChoice(sources.scheduler, sources.k8s_version, gates, configuration, path or "")
 
 
+@hidden_progress()  # `check` reads the cluster within another step
 def _print_notes(snapshot: Snapshot, setup: Setup, display: Display) -> None:
     """Print the notes on the input: none with --quiet, and also the details with --verbose."""
     for note in () if display.quiet else snapshot.notes:

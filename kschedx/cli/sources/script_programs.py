@@ -7,11 +7,13 @@ needs to know which objects they would apply. The script's parser calls the meth
 
 from __future__ import annotations
 
+import sys
 from functools import cached_property
 from typing import TYPE_CHECKING, Any
 
 from kschedx.cli.arguments.kubectl_options import KubectlOptions
 from kschedx.cli.arguments.options import Sources
+from kschedx.cli.printing.progress import progress_bar
 
 if TYPE_CHECKING:
     from kschedx.changes.deploy.helm.reader import HelmReader
@@ -23,12 +25,14 @@ if TYPE_CHECKING:
 class ScriptPrograms:
     """The readers for `read_helm_line`, `kubectl -k` and kubectl's preferences in one script.
 
-    `may_download` is the option --download, which allows remote charts and bases.
+    `may_download` is the option --download, which allows remote charts and bases. `quiet` hides
+    the progress.
     """
 
-    def __init__(self, sources: Sources, *, may_download: bool = False) -> None:
+    def __init__(self, sources: Sources, *, may_download: bool = False, quiet: bool = True) -> None:
         self._sources = sources
         self._may_download = may_download
+        self._quiet = quiet
 
     @cached_property
     def _workstation(self) -> Workstation:
@@ -75,6 +79,7 @@ class ScriptPrograms:
         from kschedx.model.api.release import DEFAULT_MINOR, parse_release
 
         try:
-            return self._workstation.kustomization(folder, parse_release(f"1.{DEFAULT_MINOR}"))
+            with progress_bar(sys.stderr, "rendering", quiet=self._quiet):
+                return self._workstation.kustomization(folder, parse_release(f"1.{DEFAULT_MINOR}"))
         except NotRenderedError as error:
             raise UnreadableError(str(error)) from None

@@ -20,6 +20,7 @@ from functools import partial
 from itertools import islice
 from typing import Final
 
+from kschedx.base import tally
 from kschedx.model.api.meta import Object
 from kschedx.model.api.workloads.leaderworkerset import GROUP_INDEX_LABEL
 from kschedx.model.cluster.nodes.assumed_nodes import make_nodes
@@ -241,6 +242,7 @@ def _start_on_named_node(world: World, live: LivePod) -> None:
 
 def bind(world: World, live: LivePod, node: str, *, tied: bool = False) -> None:
     """Bind a pod and its claims, and hand it to the kubelet."""
+    tally.placed_pods.count += 1
     bind_claims(world, live.view, node)
     kubelet.admit(world, world.bind(live, node, tied=tied))
 

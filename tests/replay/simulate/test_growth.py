@@ -17,7 +17,6 @@ from kschedx.replay.autoscalers.karpenter.daemons import DaemonPodIndex
 from kschedx.replay.schedulers.kube.cycle import KubeScheduler
 from kschedx.replay.simulate.failure import FailNodes
 from kschedx.replay.simulate.orders import Choices
-from kschedx.replay.simulate.orders import Choices
 from kschedx.replay.simulate.sync_queue import SyncQueue
 from tests.builders import control_plane
 from tests.loading import snapshot_from_objects
