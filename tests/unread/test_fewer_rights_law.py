@@ -6,7 +6,6 @@ only the namespaces that it names, with and without the nodes.
 
 import gzip
 import json
-import lzma
 import re
 from functools import cache
 from importlib.resources import files
@@ -14,13 +13,10 @@ from importlib.resources import files
 import pytest
 import yaml
 
-from tests.case_files import FIXTURES
-from tests.changes.detection.recordings import FOLDER, RECORDED
+from tests.changes.detection.recordings import FOLDER, RECORDED, STEPS_PER_WALK, WALKS, steps_of
 from tests.grid.cells import CELLS, cell_named
 from tests.unread.tenant_server import TenantServer
 
-WALKS = sorted(path.name.removesuffix(".json.xz") for path in FIXTURES.glob("walks/*.json.xz"))
-STEPS_PER_WALK = 25
 CASES = [
     *(f"safety/{name}" for name in RECORDED),
     *(f"grid/{name}" for name in CELLS),
@@ -39,8 +35,7 @@ class Everything:
 
 @cache
 def recording(path):
-    unpack = lzma.decompress if path.suffix == ".xz" else gzip.decompress
-    return json.loads(unpack(path.read_bytes()))
+    return json.loads(gzip.decompress(path.read_bytes()))
 
 
 def objects_script_and_manifest(case):
@@ -49,7 +44,7 @@ def objects_script_and_manifest(case):
         cell = cell_named(name)
         return cell.before["items"], cell.script, cell.manifest
     if family == "walks":
-        played = recording(FIXTURES / "walks" / f"{name}.json.xz")[int(step[0])]
+        played = steps_of(name)[int(step[0])]
         return played["before"], played["script"], ""
     cluster = recording(FOLDER / name.partition("-")[0] / "cluster.json.gz")
     return cluster["items"], RECORDED[name]["script"], ""

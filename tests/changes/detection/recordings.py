@@ -3,6 +3,7 @@
 import gzip
 import io
 import json
+import lzma
 from functools import cache
 from unittest import mock
 
@@ -18,6 +19,13 @@ RECORDED = {
     for path in sorted(FOLDER.glob("*/recorded.json.gz"))
     for name, case in json.loads(gzip.decompress(path.read_bytes())).items()
 }
+WALKS = sorted(path.name.removesuffix(".json.xz") for path in FIXTURES.glob("walks/*.json.xz"))
+STEPS_PER_WALK = 25
+
+
+@cache
+def steps_of(walk):
+    return json.loads(lzma.decompress((FIXTURES / "walks" / f"{walk}.json.xz").read_bytes()))
 
 
 def cluster_of(name):

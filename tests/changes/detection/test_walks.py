@@ -4,23 +4,13 @@ Nobody resets the cluster between the steps, so many begin with workloads that a
 """
 
 import json
-import lzma
-from functools import cache
 
 import pytest
 
-from tests.case_files import FIXTURES
-from tests.changes.detection.recordings import tried
+from tests.changes.detection.recordings import STEPS_PER_WALK, WALKS, steps_of, tried
 
-WALKS = sorted(path.name.removesuffix(".json.xz") for path in FIXTURES.glob("walks/*.json.xz"))
-STEPS_PER_WALK = 25
 TIMING = "--start-seconds=1", "--stop-seconds=1"
 """The times of the recordings."""
-
-
-@cache
-def steps_of(walk):
-    return json.loads(lzma.decompress((FIXTURES / "walks" / f"{walk}.json.xz").read_bytes()))
 
 
 def ready_pods(items, workload):
