@@ -41,6 +41,8 @@ class PodTable:
 
         Copies of the table share the values, so these are replaced and never modified.
         """
+        self._subscriptions: dict[Owner | None, list[dict[str, None]]] = {}
+        """The results of `subscribe` for each owner. A copy of the table has none."""
         self._cache = LazyDict(self._find)
         self.get = self._cache.__getitem__
         """Return the pod with a key, or None. A method is too slow for the scheduling loop."""
@@ -97,9 +99,11 @@ class PodTable:
                 self._changed_by_node[live.node] = (*keys_on_node, key)
         self._changed[key] = self._cache[key] = live
         self._changed_objects[key] = live.view.pod
+        self._notify(live.owner, key)
 
     def remove(self, key: str) -> None:
         if (owner := self[key].owner) is not None:
+            self._notify(owner, key)
             self._keys_by_owner[owner] = remaining = list(self.keys_of(owner))
             remaining.remove(key)
         if key in self._base.objects:
@@ -112,6 +116,19 @@ class PodTable:
                 key, self._created_by_namespace[namespace]
             )
         self._cache[key] = None
+
+    def subscribe(self, owner: Owner) -> dict[str, None]:
+        """Return the keys of an owner's pods, as an ordered set that the caller may clear.
+
+        From now on, the table adds the key of each of its pods that is created, updated or removed.
+        """
+        keys = dict.fromkeys(self.keys_of(owner))
+        self._subscriptions.setdefault(owner, []).append(keys)
+        return keys
+
+    def _notify(self, owner: Owner | None, key: str) -> None:
+        for keys in self._subscriptions.get(owner, ()):
+            keys[key] = None
 
     def with_keys(self, keys: Iterable[str]) -> list[LivePod]:
         """Return the pods with these keys, skipping keys for which there is no pod."""

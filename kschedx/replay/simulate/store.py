@@ -10,6 +10,7 @@ from __future__ import annotations
 
 import copy
 from collections import Counter
+from typing import Any
 
 from kschedx.model.api.meta import Object, kind_name
 from kschedx.model.api.storage import PersistentVolumeClaim
@@ -18,6 +19,7 @@ from kschedx.model.cluster.storage.claims import claim_name
 from kschedx.model.cluster.workloads.ownership import Owner, owner_of
 from kschedx.model.snapshot.kinds import WORKLOADS_BY_NAME
 from kschedx.replay.simulate.live_pod import LivePod
+from kschedx.replay.simulate.pod_index import PodIndex, PodTally
 from kschedx.replay.simulate.pod_table import PodTable
 
 
@@ -39,6 +41,7 @@ class ObjectStore:
         These workloads are the members of an operator's workload, and those that were deleted.
         """
         self._top_owner_cache: dict[Owner, Owner] = {}
+        self._pod_indexes: dict[tuple[type[PodIndex], Owner], Any] = {}
 
     def copy(self) -> ObjectStore:
         """Return a store with the same contents that can be changed independently."""
@@ -49,6 +52,7 @@ class ObjectStore:
         other.replica_set_counts = self.replica_set_counts.copy()
         other._parents = dict(self._parents)
         other._top_owner_cache = {}
+        other._pod_indexes = {}
         return other
 
     def put_workload(self, item: Workload) -> None:
@@ -150,6 +154,18 @@ class ObjectStore:
     def active_pods_of(self, owner: Owner) -> list[LivePod]:
         """Return an owner's pods that are neither finished nor being deleted, in any order."""
         return [live for live in self.pods.with_keys(self.pods.keys_of(owner)) if live.active]
+
+    def index_of[I: PodIndex](self, kind: type[I], owner: Owner) -> I:
+        """Return an up-to-date index of an owner's pods. It is built on first use."""
+        index: I | None = self._pod_indexes.get((kind, owner))
+        if index is None:
+            index = self._pod_indexes[kind, owner] = kind(self.pods, owner)
+        index.catch_up()
+        return index
+
+    def tally_of(self, owner: Owner) -> PodTally:
+        """Return the numbers of the pods that `owner` controls directly, until one changes."""
+        return self.index_of(PodTally, owner)
 
     def pods_of_workload(self, owner: Owner) -> list[LivePod]:
         """Return the pods of a workload.

@@ -30,7 +30,7 @@ from kschedx.replay.simulate.live_pod import LivePod
 
 
 class _AdvancedSync(StatefulSetSync):
-    """One reconciliation of an Advanced StatefulSet."""
+    """Syncs one Advanced StatefulSet."""
 
     item: AdvancedStatefulSet
 

@@ -223,7 +223,7 @@ class CloneSetController(RevisionController[CloneSet]):
         # A sync that has created or deleted pods leaves the update to the next sync.
         if not has_scaled and item.replaces_pods and not item.paused:
             self._update(plan, pods, counted, revisions)
-        resync_when_available(world, self.owner, pods, item.min_ready_seconds)
+        resync_when_available(world, self.owner, item.min_ready_seconds, pods)
 
     def _classify(self, live: LivePod, *, new: bool) -> CountedPod:
         """Classify a pod for `plan_sync`. `new` says whether it has the newest revision."""

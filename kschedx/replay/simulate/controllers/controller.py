@@ -190,17 +190,22 @@ def cap_pods_to_create(world: World, owner: Owner, existing: int, missing: int) 
 
 
 def resync_when_available(
-    world: World, owner: Owner, pods: Iterable[LivePod], min_ready_seconds: int
+    world: World, owner: Owner, min_ready_seconds: int, pods: Iterable[LivePod] | None = None
 ) -> None:
     """Schedule a sync of the workload for the time when its next pod becomes available.
 
-    A pod becomes available once it has been ready for `min_ready_seconds`.
+    A pod becomes available once it has been ready for `min_ready_seconds`. Only `pods` count, if
+    they are given.
     """
     if not min_ready_seconds:
         return
-    available_times = [
-        live.ready_since + min_ready_seconds for live in pods if live.ready_since is not None
-    ]
-    future_times = [time for time in available_times if time > world.now]
-    if future_times:
-        world.event_queue.add(min(future_times), RESYNC, owner)
+    store = world.store
+    available_if_ready_at = world.now - min_ready_seconds
+    if pods is None:
+        tallies = map(store.tally_of, store.pod_owners(owner))
+        times = [tally.first_ready_time_after(available_if_ready_at) for tally in tallies]
+    else:
+        times = [live.ready_since for live in pods]
+    recent_times = [time for time in times if time is not None and time > available_if_ready_at]
+    if recent_times:
+        world.event_queue.add(min(recent_times) + min_ready_seconds, RESYNC, owner)

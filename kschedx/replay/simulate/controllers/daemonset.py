@@ -234,7 +234,7 @@ class _IncrementalSync:
                     self._roll_without_surge()
         self._follow_pods()
         pods = (live for name in self.due for live in self.on_node.get(name, ()))
-        resync_when_available(self.world, self.owner, pods, self.item.spec.min_ready_seconds)
+        resync_when_available(self.world, self.owner, self.item.spec.min_ready_seconds, pods)
 
     def _manage(self) -> bool:
         """Create the DaemonSet's missing pods and delete its surplus pods.

@@ -86,12 +86,11 @@ class _ReplicaSets:
     def available(self, replica_set: ReplicaSet) -> int:
         """Return the number of the ReplicaSet's available pods."""
         min_ready_seconds = self.item.spec.min_ready_seconds
-        now = self.world.now
-        pods = self.world.store.active_pods_of(Owner.of(replica_set))
+        tally = self.world.store.tally_of(Owner.of(replica_set))
         # Without minReadySeconds, a pod is available as soon as it is Ready.
         if not min_ready_seconds:
-            return sum([live.ready for live in pods])
-        return sum([live.available(min_ready_seconds, now) for live in pods])
+            return tally.ready
+        return tally.count_ready_since(self.world.now - min_ready_seconds)
 
     def scale(self, replica_set: ReplicaSet, size: int) -> bool:
         """Set the ReplicaSet's replicas to `size`, and return whether that is a change."""
@@ -140,9 +139,7 @@ class DeploymentController(Controller[Deployment]):
             _recreate(sets)
         else:
             _roll(sets)
-        if item.min_ready_seconds:
-            pods = world.store.pods_of_workload(self.owner)
-            resync_when_available(world, self.owner, pods, item.min_ready_seconds)
+        resync_when_available(world, self.owner, item.min_ready_seconds)
 
     def _new_replica_set(self) -> Owner | None:
         newest = _ReplicaSets(self.world, self.item).new()
@@ -281,8 +278,8 @@ def _recreate(sets: _ReplicaSets) -> None:
         return
     # No new pod is created until all old pods have stopped.
     for replica_set in old:
-        old_pods = sets.world.store.pods_of(Owner.of(replica_set))
-        if any(not live.terminal for live in old_pods):
+        old_pods = sets.world.store.tally_of(Owner.of(replica_set))
+        if old_pods.active or old_pods.stopping:
             return
     new = sets.new()
     if new is None:

@@ -36,11 +36,14 @@ class JobController(ReplicaController[Job]):
 
     def __init__(self, world: World, owner: Owner) -> None:
         super().__init__(world, owner)
-        self._active = _identities(world.initial.store.active_pods_of(owner))
-        """The key and uid of each pod that was active after the last sync."""
+        self._active = {live.key: live.uid for live in world.initial.store.active_pods_of(owner)}
+        """The uid of each pod that was active after the last sync, by key."""
+        self._unseen_keys = world.store.pods.subscribe(owner)
+        """The keys of the pods that may differ from `_active`."""
+        self._unseen_keys.update(dict.fromkeys(self._active))
         if owner in world.new_workloads:
             # If the Job replaces one of the same name, that Job's lost pods are not its failures.
-            self._active &= _identities(world.store.active_pods_of(owner))
+            self._follow_pods()
         self._failed_pods = self.item.status.failed
 
     def desired_pods(self) -> int:
@@ -51,19 +54,30 @@ class JobController(ReplicaController[Job]):
         return self.world.initial.count_active_pods(self.owner)
 
     def sync(self) -> None:
-        store = self.world.store
-        active = _identities(store.active_pods_of(self.owner))
-        for lost_pod in self._active - active:
+        for lost_pod in self._follow_pods():
             self._count_failure(lost_pod)
         self._apply_deadline()
         wanted = 0 if self.failure_reason else self.desired_pods()
-        if self.item.spec.waits_for_stopping_pods and wanted > len(active):
+        active = len(self._active)
+        if self.item.spec.waits_for_stopping_pods and wanted > active:
             # With podReplacementPolicy Failed, a pod is replaced only when it has fully stopped.
-            pods = store.pods_of(self.owner)
-            stopping = sum(live.terminating and not live.terminal for live in pods)
-            wanted = max(wanted - stopping, len(active))
+            stopping = self.world.store.tally_of(self.owner).stopping
+            wanted = max(wanted - stopping, active)
         self.scale_to(wanted)
-        self._active = _identities(store.active_pods_of(self.owner))
+        self._follow_pods()  # the pods that the Job has deleted itself are not lost
+
+    def _follow_pods(self) -> list[tuple[str, str]]:
+        """Bring `_active` up to date, and return the key and uid of each pod that has left it."""
+        lost_pods = []
+        for key in self._unseen_keys:
+            old_uid = self._active.pop(key, None)
+            live = self.world.store.pods.get(key)
+            if live is not None and live.active and live.owner == self.owner:
+                self._active[key] = live.uid
+            if old_uid is not None and self._active.get(key) != old_uid:
+                lost_pods.append((key, old_uid))
+        self._unseen_keys.clear()
+        return lost_pods
 
     def _apply_deadline(self) -> None:
         """Fail the Job if the change sets an activeDeadlineSeconds that is over, or almost over."""

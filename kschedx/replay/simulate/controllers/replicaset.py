@@ -1,20 +1,20 @@
 """Simulates the controllers of ReplicaSets and ReplicationControllers, which run identical pods.
 
-They create missing pods and delete surplus ones in the `World`, the state of one simulation. Most
+They create missing pods and delete surplus ones in the `World`, the state of one simulation. Much
 of this file decides which pods a scale-down deletes. That matters in a full cluster, where the
 freed node decides whether the next pod of a rollout fits.
 
-Upstream: pkg/controller/replicaset/replica_set.go, controller_utils.go ActivePodsWithRanks;
+Upstream: pkg/controller/replicaset/replica_set.go;
 pkg/controller/replication/replication_controller.go (v1.35.4).
-Differences: the restart counts of sidecars are ignored when choosing which pod to delete.
+Differences: see `deletion_ranks.py`.
 """
 
 from __future__ import annotations
 
-import math
-from collections import Counter
+from bisect import bisect_left
 from collections.abc import Sequence
-from itertools import takewhile
+from itertools import groupby
+from operator import attrgetter
 
 from kschedx.model.api.meta import Object, ObjectMeta, StringMap
 from kschedx.model.api.pod import PodTemplate
@@ -23,12 +23,12 @@ from kschedx.model.api.workloads.replicaset import ReplicaSet, ReplicaSetSpec, R
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.admission.quotas import replica_set_refusal
-from kschedx.model.cluster.clock import Seconds
 from kschedx.model.cluster.views.pod_view import PodView
 from kschedx.model.cluster.workloads.ownership import Owner, owner_of
 from kschedx.model.cluster.workloads.revisions import without_hash
 from kschedx.replay.simulate.controllers.controller import Controller, cap_pods_to_create
 from kschedx.replay.simulate.controllers.deletion_order import DeletionOrder
+from kschedx.replay.simulate.controllers.deletion_ranks import DeletionRanks, RankedPod
 from kschedx.replay.simulate.controllers.templates import reference_to
 from kschedx.replay.simulate.initial_state import SIMULATED_UID_PREFIX
 from kschedx.replay.simulate.live_pod import LivePod
@@ -53,13 +53,13 @@ class ReplicaController[W: Workload](Controller[W]):
         """Create or delete pods, so that this many are active."""
         world = self.world
         item = self.item
-        active = world.store.active_pods_of(self.owner)
-        missing = count - len(active)
-        for _ in range(cap_pods_to_create(world, self.owner, len(active), max(missing, 0))):
+        active = world.store.tally_of(self.owner).active
+        missing = count - active
+        for _ in range(cap_pods_to_create(world, self.owner, active, max(missing, 0))):
             if self.template is None or not self.create_pod(self.template, {}):
                 return
         if missing < 0:
-            for live in choose_pods_to_delete(world, item, active, -missing):
+            for live in choose_pods_to_delete(world, item, -missing):
                 world.delete(live.key, why="one too many")
 
 
@@ -67,7 +67,7 @@ class ReplicaSetController(ReplicaController[ReplicaSet]):
     """Keeps as many pods as a ReplicaSet has replicas."""
 
     def pods_to_delete(self, active: Sequence[LivePod], count: int) -> Sequence[LivePod]:
-        return choose_pods_to_delete(self.world, self.item, active, count)
+        return choose_pods_to_delete(self.world, self.item, count)
 
 
 def replica_sets_by_age(world: World, owner: Owner) -> list[ReplicaSet]:
@@ -113,78 +113,53 @@ def create_replica_set(
     world.set_workload(ReplicaSet(metadata=metadata, spec=spec))
 
 
-def choose_pods_to_delete(
-    world: World, item: Object, active: Sequence[LivePod], count: int
-) -> list[LivePod]:
-    """Choose `count` of the active pods of the workload `item` to delete, in the order of deletion.
-
-    Upstream: ActivePodsWithRanks.Less.
-    """
+def choose_pods_to_delete(world: World, item: Object, count: int) -> list[LivePod]:
+    """Choose `count` of the active pods of the workload `item`, in the order of their deletion."""
+    store = world.store
     # The pods of all ReplicaSets of a Deployment count towards how crowded a node is.
     parent = owner_of(item.metadata)
-    siblings = world.store.replica_sets_of(parent) if parent is not None else ()
-    related = siblings or (Owner.of(item),)
-    pods_per_node = Counter(
-        [live.node for owner in related for live in world.store.active_pods_of(owner)]
-    )
-    phase_ranks = {"Pending": 0, "Unknown": 1, "Running": 2}
+    siblings = store.replica_sets_of(parent) if parent is not None else ()
+    related = filter(store.pods.keys_of, siblings or (Owner.of(item),))
+    related_pods = [store.tally_of(owner).active_by_node for owner in related]
 
-    def rank_of(live: LivePod) -> tuple[float, ...]:
-        """Return the pod's sort key. The pod with the lowest key is deleted first."""
-        return (
-            bool(live.node),
-            phase_ranks.get(live.pod.status.phase or "Running", 2),
-            live.ready,
-            live.deletion_cost,
-            -pods_per_node.get(live.node, 0),
-            _age_bucket(world, live.ready_since),
-            -live.restarts,
-            _age_bucket(world, live.created_at),
-        )
-
-    pods_by_rank: dict[tuple[float, ...], list[LivePod]] = {}
-    for live in sorted(active, key=lambda live: live.key):
-        pods_by_rank.setdefault(rank_of(live), []).append(live)
     chosen: list[LivePod] = []
-    for _, equals in sorted(pods_by_rank.items()):
+    for equals in store.index_of(DeletionRanks, Owner.of(item)).tiers(related_pods, world.now):
         still_needed = count - len(chosen)
-        if still_needed >= len(equals):
-            chosen += equals
-        else:
-            chosen += _choose_among_equals(world, item, equals, still_needed)
+        if still_needed < len(equals):
+            return chosen + _choose_among_equals(world, item, equals, still_needed)
+        chosen += [pod.live for pod in equals]
     return chosen
 
 
 def _choose_among_equals(
-    world: World, item: Object, equals: list[LivePod], count: int
+    world: World, item: Object, equals: list[RankedPod], count: int
 ) -> list[LivePod]:
-    """Choose `count` pods to delete from `equals`, which the controller ranks equally.
+    """Choose `count` pods to delete from `equals`, which rank equally and are sorted by key.
 
     The pod with the lower uid is normally deleted first. Any order is possible for pods of exactly
     the same age. The same holds for pods that the simulation has created, because their uids are
     invented.
     """
-    chosen: list[LivePod] = []
-    # The simulation starts at second 0, so pods from the real cluster were created by then.
-    with_real_uid = [live for live in equals if live.created_at <= 0 and live.pod.metadata.uid]
-    with_real_uid.sort(key=lambda live: live.pod.metadata.uid)
-    without_real_uid = [live for live in equals if live.created_at > 0 or not live.pod.metadata.uid]
+    by_uid = sorted(equals, key=attrgetter("real_uid"))
+    without_uid = bisect_left(by_uid, x=True, key=lambda pod: bool(pod.real_uid))
+    # The candidates are those pods, the one with the lowest uid, and the next ones of its age.
+    candidates = [pod.live for pod in by_uid[:without_uid]]
+    same_ages = groupby(by_uid[without_uid:], key=attrgetter("ready_since", "created_at"))
+    lowest_uids: dict[str, LivePod] = {}
+    key_of = attrgetter("key")
     deletion_order = DeletionOrder(world, _replacement_pod(world, item))
+    chosen: list[LivePod] = []
     while len(chosen) < count:
-        # The pod with the lowest uid, and the next ones as long as they have exactly its age.
-        lowest_uids = takewhile(lambda live: _ages(live) == _ages(with_real_uid[0]), with_real_uid)
-        candidates = sorted((*lowest_uids, *without_real_uid), key=lambda live: live.key)
+        if not lowest_uids:
+            _, same_age = next(same_ages, (None, ()))
+            lowest_uids = {pod.key: pod.live for pod in same_age}
+            candidates += lowest_uids.values()
+            candidates.sort(key=key_of)
         live = deletion_order.choose_next(candidates)
-        if live in without_real_uid:
-            without_real_uid.remove(live)
-        else:
-            with_real_uid.remove(live)
+        del candidates[bisect_left(candidates, live.key, key=key_of)]
+        lowest_uids.pop(live.key, None)
         chosen.append(live)
     return chosen
-
-
-def _ages(live: LivePod) -> tuple[Seconds | None, Seconds]:
-    return live.ready_since, live.created_at
 
 
 def _replacement_pod(world: World, item: Object) -> PodView | None:
@@ -199,18 +174,6 @@ def _replacement_pod(world: World, item: Object) -> PodView | None:
     if without_hash(item.spec.template) == parent.template:
         return None  # this is the newest ReplicaSet
     return world.cluster.view(world.admission.next_pod_of(parent))
-
-
-def _age_bucket(world: World, since: Seconds | None) -> int:
-    """Return the base-2 logarithm of the time that has passed since `since`.
-
-    The ReplicaSet controller compares pod ages on this scale, and deletes younger pods first.
-    """
-    if since is None:  # the pod is not Ready, so it has no such age
-        return 0
-    age = world.now - since
-    # Kubernetes takes the logarithm of the age in nanoseconds.
-    return int(math.log2(age * 10**9)) if age > 0 else -1
 
 
 class ReplicationManager(ReplicaController[ReplicationController]):

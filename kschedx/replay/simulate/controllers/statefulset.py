@@ -1,7 +1,7 @@
 """Simulates the StatefulSet controller, which creates, updates and deletes pods by ordinal.
 
 It helps to predict whether a rollout or a drain gets stuck, for example because the replacement of
-`db-2` finds no node. Each sync is one `StatefulSetSync`, which acts on the `World`, the state of
+`db-2` finds no node. A `StatefulSetSync` performs the syncs, and acts on the `World`, the state of
 the simulation. A pod's *index* is its ordinal minus `spec.ordinals.start`. As in Kubernetes, a pod
 is *condemned* if its ordinal is outside the range that the StatefulSet wants. In `Revisions`,
 `update_revision` is the newest revision, and `current_revision` the one from before the update.
@@ -11,11 +11,14 @@ v1.38.0-rc.0).
 Differences: a sync immediately sees the pods that it has created or deleted.
 """
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from itertools import islice
+from operator import attrgetter
 from typing import ClassVar, Final
 
 from kschedx.base.record import Record
 from kschedx.model.api.release import Release
+from kschedx.model.api.storage import PersistentVolumeClaim
 from kschedx.model.api.workloads.statefulset import RECREATE_GATE, StatefulSet
 from kschedx.model.api.workloads.strategy import ROLLING_UPDATE
 from kschedx.model.api.workloads.workload import REVISION_LABEL
@@ -35,6 +38,7 @@ from kschedx.replay.simulate.controllers.statefulset_claims import (
     make_pod_own_claims,
     with_claims,
 )
+from kschedx.replay.simulate.controllers.statefulset_pods import StatefulSetPods
 from kschedx.replay.simulate.controllers.templates import pod_from_template, template_hash
 from kschedx.replay.simulate.live_pod import LivePod
 from kschedx.replay.simulate.world import World
@@ -93,40 +97,57 @@ def _spec_of(item: StatefulSet, server: Release) -> DefaultedSetSpec:
 
 
 class StatefulSetSync:
-    """One reconciliation of a StatefulSet."""
+    """Syncs one StatefulSet, examining only the pods that have changed or are next.
+
+    An instance is valid until the StatefulSet or its revisions change.
+    """
 
     def __init__(self, world: World, item: StatefulSet, revisions: Revisions) -> None:
         self.world = world
         self.item = item
         self.owner = Owner.of(item)
-        self.now = world.now
         self.spec = _spec_of(item, world.server)
         self.revisions = revisions
         self.deletes_claims = deletes_claims_when_scaled(item)
         self.refused = False
         """Whether the creation of a pod has failed in this sync."""
-        start = self.spec.start
-        end = self.spec.start + self.spec.replicas
-        replicas: dict[int, LivePod] = {}
-        self.condemned: list[LivePod] = []
-        """The pods that a scale-down deletes, the highest ordinal first."""
-        for live in world.store.pods_of(self.owner):
-            ordinal = live.ordinal
-            if ordinal is None:
-                continue
-            if start <= ordinal < end:
-                replicas[ordinal - start] = live
-            else:
-                self.condemned.append(live)
-        self.replicas = {index: replicas[index] for index in sorted(replicas)}
-        """The StatefulSet's existing pods, by index.
-
-        This is not a list, because `spec.replicas` may be as large as two billion.
-        """
-        missing = self.spec.replicas - len(replicas)
-        self.may_create = cap_pods_to_create(world, self.owner, len(replicas), missing)
+        self.may_create = 0
         """How many more pods this sync may create. A huge StatefulSet is simulated only in part."""
-        self.condemned.sort(key=lambda live: -(live.ordinal or 0))
+        self.pods = StatefulSetPods(world.store.pods, item, self.unavailable, self.is_outdated)
+        self._first_revisions = revisions
+        self._snapshot = world.snapshot
+        """The snapshot whose claims `pods.checked` is based on."""
+
+    def is_current(self, item: StatefulSet, revisions: Revisions) -> bool:
+        """Return whether this instance is still valid for the StatefulSet and its revisions."""
+        return self.item is item and self._first_revisions == revisions
+
+    def begin(self) -> None:
+        """Prepare the next `run`, by taking note of what has changed since the last one."""
+        self.pods.catch_up()
+        self._follow_claims()
+        self.refused = False
+        existing = len(self.pods.replicas)
+        missing = self.spec.replicas - existing
+        self.may_create = cap_pods_to_create(self.world, self.owner, existing, missing)
+
+    def _follow_claims(self) -> None:
+        """Have the replicas checked again whose claims may have changed."""
+        if not self.item.claim_templates or self._snapshot is self.world.snapshot:
+            return
+        for key in self._snapshot.changed_keys(PersistentVolumeClaim, self.world.snapshot):
+            _, _, ordinal = key.rpartition("-")  # a claim is called TEMPLATE-STATEFULSET-ORDINAL
+            if ordinal.isdecimal():
+                self.pods.checked.set_member(int(ordinal) - self.spec.start, is_member=False)
+        self._snapshot = self.world.snapshot
+
+    def _replicas_in_order(self) -> list[LivePod]:
+        return [self.pods.replicas[index] for index in sorted(self.pods.replicas)]
+
+    def _condemned_in_order(self) -> list[LivePod]:
+        """Return the pods that a scale-down deletes, the highest ordinal first."""
+        by_key = sorted(self.pods.condemned.values(), key=attrgetter("key"))
+        return sorted(by_key, key=attrgetter("ordinal"), reverse=True)
 
     # The state of one pod. None stands for a pod that does not exist.
 
@@ -137,7 +158,7 @@ class StatefulSetSync:
         return (
             live is not None
             and self.running_and_ready(live)
-            and live.available(self.spec.min_ready_seconds, self.now)
+            and live.available(self.spec.min_ready_seconds, self.world.now)
         )
 
     def unavailable(self, live: LivePod | None) -> bool:
@@ -151,12 +172,19 @@ class StatefulSetSync:
             return not self.running_and_ready(live)
         return not self.is_available(live)
 
-    def revision_of(self, live: LivePod) -> str:
+    def revision_named(self, label: str) -> str:
         # A pod in a hand-written file may lack the label. It then counts as the current revision.
-        return live.revision or self.revisions.current_revision
+        return label or self.revisions.current_revision
+
+    def revision_of(self, live: LivePod) -> str:
+        return self.revision_named(live.revision)
 
     def is_outdated(self, live: LivePod) -> bool:
         return self.revision_of(live) != self.revisions.update_revision
+
+    def _count_with_revision(self, pods_by_label: Mapping[str, int], revision: str) -> int:
+        counts = pods_by_label.items()
+        return sum(count for label, count in counts if self.revision_named(label) == revision)
 
     # The steps of a sync
 
@@ -173,9 +201,7 @@ class StatefulSetSync:
         if self._scale() and self.spec.strategy == ROLLING_UPDATE:
             self.update()
         self._complete_update()
-        if self.spec.min_ready_seconds:
-            pods = self.world.store.pods_of(self.owner)
-            resync_when_available(self.world, self.owner, pods, self.spec.min_ready_seconds)
+        resync_when_available(self.world, self.owner, self.spec.min_ready_seconds)
 
     def _why_strategy_is_not_simulated(self) -> str:
         """Return why the update strategy cannot be simulated, or "" if it can."""
@@ -191,7 +217,8 @@ class StatefulSetSync:
 
         Upstream: recreateDeleteAndWait.
         """
-        old = list(filter(self.is_outdated, (*self.replicas.values(), *self.condemned)))
+        pods = (*self._replicas_in_order(), *self._condemned_in_order())
+        old = list(filter(self.is_outdated, pods))
         for live in old:
             if not live.terminating:
                 self.world.delete(live.key, why="its revision is old")
@@ -214,23 +241,27 @@ class StatefulSetSync:
         until the API server refuses a pod.
         Upstream: processReplica, runForAll.
         """
-        processed = 0
-        batch_size = 1
-        while processed < self.spec.replicas:
-            for index in range(processed, min(processed + batch_size, self.spec.replicas)):
-                if index not in self.replicas and self.may_create <= 0:
-                    return True  # the remaining pods are only counted, not simulated
-                if not self._process_replica(index) and self.spec.ordered:
+        batch_end = 0
+        for index in self._unchecked_indexes():
+            if index >= batch_end:
+                if self.refused:
                     return False
-            if self.refused:
+                batch_end = 2 ** (index + 1).bit_length() - 1  # 1, 3, 7 and so on
+            if index not in self.pods.replicas and self.may_create <= 0:
+                return True  # the remaining pods are only counted, not simulated
+            if not self._process_replica(index) and self.spec.ordered:
                 return False
-            processed += batch_size
-            batch_size *= 2
-        return True
+        return not self.refused
+
+    def _unchecked_indexes(self) -> Iterator[int]:
+        """Yield the wanted indexes in order, but for those where a sync has nothing to do."""
+        index = -1
+        while (index := self.pods.checked.first_missing_from(index + 1)) < self.spec.replicas:
+            yield index
 
     def _process_replica(self, index: int) -> bool:
         """Create or check one pod, and return whether an OrderedReady sync may go to the next."""
-        live = self.replicas.get(index)
+        live = self.pods.replicas.get(index)
         if live is None:
             return self._create_pod(index)
         if live.terminal:
@@ -239,6 +270,7 @@ class StatefulSetSync:
         goes_on = not self.spec.ordered or (not live.terminating and self.is_available(live))
         if self.item.claim_templates and (goes_on or gets_claims_while_pending(live)):
             follow_retention_policy(self.world, self.item, live)
+        self.pods.checked.set_member(index, is_member=goes_on)
         return goes_on
 
     def _create_pod(self, index: int) -> bool:
@@ -274,8 +306,7 @@ class StatefulSetSync:
         first_updated_index = self.spec.partition
         if not self.spec.has_rolling_update:
             # Without a partition, the number of pods with the current revision takes its place.
-            staying = (live for live in self.replicas.values() if not live.terminating)
-            first_updated_index = sum(self.revision_of(live) == current for live in staying)
+            first_updated_index = self._count_with_revision(self.pods.staying_by_revision, current)
         if self.spec.strategy == ROLLING_UPDATE and index < first_updated_index:
             return current
         return self.revisions.update_revision
@@ -285,17 +316,18 @@ class StatefulSetSync:
 
         Upstream: processCondemned.
         """
+        condemned = self._condemned_in_order()
         if self.deletes_claims:
-            for live in self.condemned:
+            for live in condemned:
                 make_pod_own_claims(self.world, self.item, live)
-        first_unhealthy = self._first_unhealthy() if self.condemned else None
-        for live in self.condemned:
+        for live in condemned:
             if live.terminating:
                 if self.spec.ordered:
                     return False
                 continue
             # With OrderedReady, an unavailable pod is deleted only if no lower one is unhealthy.
-            if self.spec.ordered and not self.is_available(live) and live is not first_unhealthy:
+            may_have_to_wait = self.spec.ordered and not self.is_available(live)
+            if may_have_to_wait and live is not self._first_unhealthy():
                 return False
             self.world.delete(live.key, why="scaled down")
             if self.spec.ordered:
@@ -304,8 +336,8 @@ class StatefulSetSync:
 
     def _first_unhealthy(self) -> LivePod | None:
         """Return the lowest unavailable pod, looking at condemned pods last; else None."""
-        ascending = sorted(self.condemned, key=lambda live: live.ordinal or 0)
-        return next(filter(self.unavailable, (*self.replicas.values(), *ascending)), None)
+        ascending = sorted(self._condemned_in_order(), key=attrgetter("ordinal"))
+        return next(filter(self.unavailable, (*self._replicas_in_order(), *ascending)), None)
 
     def update(self) -> None:
         """Delete the next outdated pods of a rolling update.
@@ -313,20 +345,19 @@ class StatefulSetSync:
         Upstream: updateStatefulSetAfterInvariantEstablished.
         """
         limit = self.spec.max_unavailable
-        targets = [index for index in reversed(self.replicas) if index >= self.spec.partition]
         if limit is None:  # the feature gate for maxUnavailable is off
-            self._update_one_by_one(range(self.spec.replicas - 1, self.spec.partition - 1, -1))
+            highest = self.pods.updated.last_missing_up_to(self.spec.replicas - 1)
+            self._update_one_by_one(range(highest, self.spec.partition - 1, -1))
         elif self.world.server.minor >= 37 and not self.spec.ordered:
-            self._update_unavailable_first(targets, limit)
+            self._update_unavailable_first(limit)
         else:
-            self._delete_outdated(targets, limit - self._count_unavailable())
+            outdated = self.pods.outdated.descending_to(self.spec.partition)
+            self._delete_outdated(outdated, limit - self._count_unavailable())
 
     def _count_unavailable(self) -> int:
         """Return how many pods count against maxUnavailable, including the missing ones."""
         first_index = self.spec.limited_from
-        counted = (live for index, live in self.replicas.items() if index >= first_index)
-        available = sum(not self.unavailable(live) for live in counted)
-        return self.spec.replicas - first_index - available
+        return self.spec.replicas - first_index - self.pods.available.count_from(first_index)
 
     def _update_one_by_one(self, targets: Sequence[int]) -> None:
         """Delete the first outdated pod among these indexes, if all before it are available."""
@@ -340,40 +371,27 @@ class StatefulSetSync:
 
     def current_pod(self, index: int) -> LivePod | None:
         """Return the current pod at this index, including changes made by this sync."""
-        return self.world.store.pods.get(
-            f"{self.item.namespace}/{self.item.name}-{self.spec.start + index}"
-        )
+        return self.world.store.pods.get(self.pods.key_at(index))
 
-    def _delete_outdated(self, targets: Sequence[int], budget: int) -> None:
-        """Delete up to `budget` outdated pods, in the order of the indexes in `targets`."""
-        for index in targets:
-            if budget <= 0:
-                return
-            live = self.replicas[index]
-            if self.is_outdated(live) and not live.terminating:
-                self.world.delete(live.key, why="its revision is old")
-                budget -= 1
+    def _delete_outdated(self, indexes: Iterable[int], budget: int) -> None:
+        """Delete the outdated pods at the first `budget` of these indexes."""
+        for index in islice(indexes, max(budget, 0)):
+            self.world.delete(self.pods.replicas[index].key, why="its revision is old")
 
-    def _update_unavailable_first(self, targets: Sequence[int], limit: int) -> None:
+    def _update_unavailable_first(self, limit: int) -> None:
         """Delete outdated pods for a rolling update, beginning with the unavailable ones.
 
         Unavailable pods are always deleted. Available pods are deleted only as far as `limit`
         (maxUnavailable) allows. In Kubernetes 1.37 and later, this order applies to a StatefulSet
         with podManagementPolicy Parallel.
         """
-        broken = [
-            live
-            for live in reversed(self.replicas.values())
-            if self.unavailable(live) and self.is_outdated(live) and not live.terminating
-        ]
-        unavailable_count = self._count_unavailable()
-        if unavailable_count >= limit and not broken:
-            return
-        for live in broken:
-            if (live.ordinal or 0) - self.spec.start >= self.spec.partition:
-                self.world.delete(live.key, why="its revision is old and it is not available")
-        healthy = [index for index in targets if not self.unavailable(self.replicas[index])]
-        self._delete_outdated(healthy, limit - unavailable_count)
+        pods = self.pods
+        for index in pods.broken.descending_to(self.spec.partition):
+            key = pods.replicas[index].key
+            self.world.delete(key, why="its revision is old and it is not available")
+        outdated = pods.outdated.descending_to(self.spec.partition)
+        healthy = (index for index in outdated if index not in pods.broken)
+        self._delete_outdated(healthy, limit - self._count_unavailable())
 
     def _complete_update(self) -> None:
         """Record the new revision as the current one, once all pods are updated and Ready.
@@ -382,10 +400,12 @@ class StatefulSetSync:
         """
         # Before Kubernetes 1.37, only a rolling update is ever recorded as complete.
         can_complete = self.spec.strategy == ROLLING_UPDATE or self.world.server.minor >= 37
-        pods = [live for live in self.world.store.pods_of(self.owner) if not live.terminal]
-        if not can_complete or len(pods) != self.spec.replicas:
+        tally = self.world.store.tally_of(self.owner)
+        if not can_complete or tally.stopping:
             return
-        if all(live.ready and not live.terminating and not self.is_outdated(live) for live in pods):
+        newest = self.revisions.update_revision
+        updated = self._count_with_revision(tally.active_by_revision, newest)
+        if tally.active == tally.ready == updated == self.spec.replicas:
             self.revisions = self.revisions.with_update_completed()
 
 
@@ -395,14 +415,17 @@ class StatefulSetController(RevisionController[StatefulSet]):
     model_basis = Basis.COMPARED
     awaited_state: ClassVar[str] = "Ready"
     sync_type: ClassVar[type[StatefulSetSync]] = StatefulSetSync
-    """The class that performs one sync. The controller for OpenKruise has its own."""
+    """The class that performs the syncs. The controller for OpenKruise has its own."""
+    _sync: StatefulSetSync | None = None
 
     def sync(self) -> None:
         item = self.item
         revisions = self.record_revision(f"{item.name}-{template_hash(item.template)}")
-        reconciliation = self.sync_type(self.world, item, revisions)
-        reconciliation.run()
-        self.revisions = reconciliation.revisions
+        if self._sync is None or not self._sync.is_current(item, revisions):
+            self._sync = self.sync_type(self.world, item, revisions)
+        self._sync.begin()
+        self._sync.run()
+        self.revisions = self._sync.revisions
 
     def why_update_is_held(self, old: Sequence[LivePod], *, healthy: bool) -> str:
         if not healthy or not self.item.replaces_pods:

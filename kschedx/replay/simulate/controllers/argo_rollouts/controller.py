@@ -261,7 +261,7 @@ class ArgoRolloutController(Controller[ArgoRollout]):
             self._promote_at_rest()
         for due_at in (sync.pause_ends, *self._deadlines.values()):
             self._wake_at(due_at)
-        resync_when_available(world, self.owner, self._pods, observed.item.min_ready_seconds)
+        resync_when_available(world, self.owner, observed.item.min_ready_seconds, self._pods)
 
     def _follow_spec(self) -> ObservedRollout | None:
         """Begin a new update if the template or the steps have changed, and observe the Rollout.
