@@ -6,7 +6,7 @@ simulated implements `SimulatedQueue` with its own order and back-off. Times are
 """
 
 import enum
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Sequence
 from fractions import Fraction
 
 from kschedx.base.record import Record
@@ -125,13 +125,14 @@ class SimulatedQueue:
         """
         raise NotImplementedError
 
-    def fail_while(self, rejected_by: Rejects, now: Seconds) -> None:
+    def fail_while(self, rejected_by: Rejects, now: Seconds) -> Sequence[str]:
         """Record a failed attempt for each queued pod in turn, until one is not rejected.
 
         This is faster than calling `pop` and `fail` for each pod. `rejected_by` returns the plugins
         that reject a pod. The last rejected pod stays at the front, because the simulation may
-        still swap it with the next pod.
+        still swap it with the next pod. Return the keys of the pods that have failed, in order.
         """
+        return ()
 
     def requeue_for_event(self, event: PodEvent | NodeEvent, now: Seconds) -> tuple[PodView, ...]:
         """Requeue the pods that the event may make schedulable; return them in queue order."""

@@ -20,7 +20,7 @@ from kschedx.replay.simulate.snapshot_pods import SnapshotPods
 
 
 class PodTable:
-    """The pods by key. The time that `copy` takes depends only on the number of changed pods."""
+    """The pods by key. `copy` takes time only for the changed pods and their controllers."""
 
     def __init__(self, base: SnapshotPods) -> None:
         self._base = base
@@ -30,17 +30,14 @@ class PodTable:
         """The Pod object of each entry of `_changed`."""
         self._created: dict[str, str] = {}
         """The namespace of each new pod, by key."""
-        self._created_by_namespace: dict[str, tuple[str, ...]] = {}
-        """The keys of the new pods of each namespace."""
+        self._created_by_namespace: dict[str, dict[str, None]] = {}
+        """The keys of the new pods of each namespace, as an ordered set."""
         self._changed_by_node: dict[str, tuple[str, ...]] = {}
         """The keys of the changed pods of each node."""
         self._removed: set[str] = set()
         """The keys of the snapshot's pods that are gone, even if a new pod has the same one."""
-        self._keys_by_owner: dict[Owner, Collection[str]] = {}
-        """The keys of all pods of each owner that has gained or lost one.
-
-        Copies of the table share the values, so these are replaced and never modified.
-        """
+        self._keys_by_owner: dict[Owner, dict[str, None]] = {}
+        """The keys of all pods of each owner that has gained or lost one, as an ordered set."""
         self._subscriptions: dict[Owner | None, list[dict[str, None]]] = {}
         """The results of `subscribe` for each owner. A copy of the table has none."""
         self._cache = LazyDict(self._find)
@@ -52,10 +49,10 @@ class PodTable:
         other._changed = self._changed.copy()
         other._changed_objects = self._changed_objects.copy()
         other._created = self._created.copy()
-        other._created_by_namespace = self._created_by_namespace.copy()
+        other._created_by_namespace = _copy_of_sets(self._created_by_namespace)
         other._changed_by_node = self._changed_by_node.copy()
         other._removed = self._removed.copy()
-        other._keys_by_owner = self._keys_by_owner.copy()
+        other._keys_by_owner = _copy_of_sets(self._keys_by_owner)
         return other
 
     def _find(self, key: str) -> LivePod | None:
@@ -87,12 +84,9 @@ class PodTable:
                 self.remove(key)
             namespace = live.view.namespace
             self._created[key] = namespace
-            self._created_by_namespace[namespace] = (
-                *self._created_by_namespace.get(namespace, ()),
-                key,
-            )
+            self._created_by_namespace.setdefault(namespace, {})[key] = None
             if live.owner is not None:
-                self._keys_by_owner[live.owner] = [*self.keys_of(live.owner), key]
+                self._own_keys_of(live.owner)[key] = None
         if live.node:
             keys_on_node = self._changed_by_node.get(live.node, ())
             if key not in keys_on_node:
@@ -104,18 +98,21 @@ class PodTable:
     def remove(self, key: str) -> None:
         if (owner := self[key].owner) is not None:
             self._notify(owner, key)
-            self._keys_by_owner[owner] = remaining = list(self.keys_of(owner))
-            remaining.remove(key)
+            del self._own_keys_of(owner)[key]
         if key in self._base.objects:
             self._removed.add(key)
         self._changed_objects.pop(key, None)
         if (live := self._changed.pop(key, None)) and live.node:
             self._changed_by_node[live.node] = _without(key, self._changed_by_node[live.node])
         if (namespace := self._created.pop(key, None)) is not None:
-            self._created_by_namespace[namespace] = _without(
-                key, self._created_by_namespace[namespace]
-            )
+            del self._created_by_namespace[namespace][key]
         self._cache[key] = None
+
+    def _own_keys_of(self, owner: Owner) -> dict[str, None]:
+        """Return the keys of an owner's pods, in a set that this table may modify."""
+        if owner not in self._keys_by_owner:
+            self._keys_by_owner[owner] = dict.fromkeys(self.keys_of(owner))
+        return self._keys_by_owner[owner]
 
     def subscribe(self, owner: Owner) -> dict[str, None]:
         """Return the keys of an owner's pods, as an ordered set that the caller may clear.
@@ -173,6 +170,7 @@ class PodTable:
         return list(filter(self.keys_of, owners))
 
     def keys_of(self, owner: Owner) -> Collection[str]:
+        """Return the keys of an owner's pods. The result is valid until the table changes."""
         keys = self._keys_by_owner.get(owner)
         return self._base.by_owner.get(owner, ()) if keys is None else keys
 
@@ -196,6 +194,10 @@ class PodTable:
         kept = dict.fromkeys(filterfalse(self._removed.__contains__, self._base.unsettled))
         pods = self.with_keys(kept | self._changed)
         return [live for live in pods if not live.ready or live.terminating]
+
+
+def _copy_of_sets[K](sets: dict[K, dict[str, None]]) -> dict[K, dict[str, None]]:
+    return {name: keys.copy() for name, keys in sets.items()}
 
 
 def _without(key: str, keys: tuple[str, ...]) -> tuple[str, ...]:

@@ -16,9 +16,8 @@ Differences: an attempt takes no time; binding never fails.
 
 from collections import Counter
 from collections.abc import Mapping, Sequence
-from functools import partial
 from itertools import islice
-from typing import Final
+from typing import Any, Final
 
 from kschedx.base import tally
 from kschedx.model.api.meta import Object
@@ -26,6 +25,7 @@ from kschedx.model.api.workloads.leaderworkerset import GROUP_INDEX_LABEL
 from kschedx.model.cluster.nodes.assumed_nodes import make_nodes
 from kschedx.model.cluster.scheduling.placement import HOSTNAME
 from kschedx.model.cluster.views.pod_view import PodView
+from kschedx.model.cluster.workloads.ownership import Owner
 from kschedx.replay.engine.attempt import Preemption
 from kschedx.replay.engine.candidates import displaced_nominees
 from kschedx.replay.engine.causes.simulation import NOT_TRIED, Deleted
@@ -33,7 +33,7 @@ from kschedx.replay.engine.decision import Decision, format_rejection
 from kschedx.replay.engine.queue import QueuedPod
 from kschedx.replay.simulate import kubelet, other_pods
 from kschedx.replay.simulate.controllers.persistent_volumes import bind_pod_claims
-from kschedx.replay.simulate.events import Disruption
+from kschedx.replay.simulate.events import Disruption, SimulationEvent
 from kschedx.replay.simulate.live_pod import LivePod
 from kschedx.replay.simulate.orders import Race
 from kschedx.replay.simulate.world import World
@@ -42,6 +42,8 @@ MAX_COMPETITORS: Final = 32
 """Maximum number of queued pods that are considered for the same freed room."""
 _REJECTED_BY_ERROR = frozenset({"error"})
 """Stands in for the names of the rejecting plugins if a pod fails without any."""
+_UNSCHEDULABLE: Final = "unschedulable"
+"""The code of the event for a failed attempt."""
 
 
 def run(world: World) -> bool:
@@ -52,8 +54,7 @@ def run(world: World) -> bool:
     tried = False
     # `scheduler_waits_for` is a controller that may create its pod before the scheduler continues.
     while world.scheduler_waits_for is None and not (world.stopped_because or world.is_cut_off()):
-        # For speed, pods that would only fail again are failed without a full attempt.
-        world.queue.fail_while(partial(_plugins_if_skippable, world, {}), world.now)
+        _skip_failing_attempts(world)
         entries = world.queue.pop(world.now)
         if not entries:
             break
@@ -90,27 +91,62 @@ def _decide_together(world: World, pods: Sequence[PodView]) -> Mapping[str, Deci
     return world.cached_across_runs(keys, lambda: world.decisions.session(pods, world.cluster))
 
 
-def _plugins_if_skippable(
-    world: World, known: dict[str, frozenset[str]], pod: PodView
-) -> frozenset[str] | None:
-    """Return the plugins that reject the pod, if the simulation can skip its scheduling attempt.
+def _skip_failing_attempts(world: World) -> None:
+    """Fail the pods at the front of the queue that would only fail again, which is fast.
 
-    An attempt can be skipped if it would fail without preempting anything. Return None for any
-    other attempt, and for pods of the workloads that the user asked about. `known` caches the
-    results for the present state of the cluster; pods that the scheduler treats alike share a key.
+    In a full cluster, each pod that stops makes hundreds of Pending pods try again.
     """
-    live = world.store.pods.get(pod.key)
-    # The queue's entry may be stale: the pod is gone, has a node, or has changed since.
-    if live is None or live.node or live.view is not pod or world.is_cut_off():
-        return None
-    if live.owner is not None and world.store.top_owner(live.owner) in world.watched:
-        return None
-    if (key := world.equivalence_key(pod)) not in known:
-        decision = _decide(world, pod)
-        if decision.unknown_reason or _changes_something(decision):
+    if world.queue.has_work:
+        attempts = _FailingAttempts(world)
+        attempts.record(world.queue.fail_while(attempts.rejecting_plugins, world.now))
+
+
+class _FailingAttempts:
+    """Finds the attempts that only fail. An instance is valid until the cluster changes."""
+
+    def __init__(self, world: World) -> None:
+        self._world = world
+        self._decisions: dict[str, Decision] = {}
+        """The decisions that only reject a pod, by a key that is the same for pods alike."""
+        self._facts: dict[str, Mapping[str, Any]] = {}
+        """The facts of the event for each of `_decisions`."""
+        self._workloads_under_test: dict[Owner | None, Owner | None] = {}
+        """The workload under test that each controller belongs to; None if there is none."""
+        self._events: dict[str, SimulationEvent] = {}
+        """The event that each pod under test gets if it fails, by pod key."""
+
+    def rejecting_plugins(self, pod: PodView) -> frozenset[str] | None:
+        """Return the plugins that reject the pod; None if it needs a full attempt."""
+        world = self._world
+        live = world.store.pods.get(pod.key)
+        # The queue's entry may be stale: the pod is gone, has a node, or has changed since.
+        if live is None or live.node or live.view is not pod or world.is_cut_off():
             return None
-        known[key] = decision.rejecting_plugins
-    return known[key]
+        if live.owner not in self._workloads_under_test:
+            workload = world.store.workload_of(live)
+            is_under_test = workload in world.watched
+            if is_under_test and world.has_races:
+                return None
+            self._workloads_under_test[live.owner] = workload if is_under_test else None
+        workload = self._workloads_under_test[live.owner]
+        if workload is not None and pod.key not in world.last_failures:
+            return None  # most pods under test fit at their first attempt
+        if (key := world.equivalence_key(pod)) not in self._decisions:
+            decision = _decide(world, pod)
+            if decision.unknown_reason or _changes_something(decision):
+                return None
+            self._decisions[key] = decision
+            self._facts[key] = _facts_of_failure(decision)
+        if workload is not None:
+            event = SimulationEvent(world.now, _UNSCHEDULABLE, live, "", workload, self._facts[key])
+            self._events[pod.key] = event
+        return self._decisions[key].rejecting_plugins
+
+    def record(self, failed_keys: Sequence[str]) -> None:
+        """Do what `record_failure` does, for all the pods that have failed."""
+        events = {key: self._events[key] for key in failed_keys if key in self._events}
+        self._world.events.extend(events.values())
+        self._world.last_failures.update(events)
 
 
 def _choose_among_equals(world: World, entry: QueuedPod) -> QueuedPod:
@@ -250,10 +286,12 @@ def bind(world: World, live: LivePod, node: str, *, tied: bool = False) -> None:
 def record_failure(world: World, live: LivePod, decision: Decision) -> None:
     """Record a failed attempt, if the pod belongs to a workload under test."""
     if world.store.workload_of(live) in world.watched:
-        world.record_event(
-            "unschedulable", live, causes=decision.node_count_by_cause, nodes=decision.node_count
-        )
+        world.record_event(_UNSCHEDULABLE, live, **_facts_of_failure(decision))
         world.last_failures[live.key] = world.events[-1]
+
+
+def _facts_of_failure(decision: Decision) -> Mapping[str, Any]:
+    return {"causes": decision.node_count_by_cause, "nodes": decision.node_count}
 
 
 def _pick_node(world: World, live: LivePod, winners: tuple[str, ...]) -> str:

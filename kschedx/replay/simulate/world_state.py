@@ -13,6 +13,7 @@ from collections.abc import Callable, Hashable
 from functools import cached_property
 from typing import Any
 
+from kschedx.base.caching import cached_for_last
 from kschedx.base.work import Units, charge_work, stop_if_out_of_work
 from kschedx.model.api.node import Node
 from kschedx.model.api.pod import Pod
@@ -91,6 +92,7 @@ class WorldState:
 
         # The objects of the cluster.
         initial = control_plane.initial_state(snapshot)
+        self._timestamp_at = cached_for_last(lambda now: initial.calendar.timestamp(now))
         self.initial = initial
         """The cluster at second 0."""
         self.cache = SchedulerCache(initial.cluster)
@@ -271,7 +273,7 @@ class WorldState:
 
     def timestamp(self) -> str:
         """Return the simulated time as a Kubernetes timestamp."""
-        return self.initial.calendar.timestamp(self.now)
+        return self._timestamp_at(self.now)
 
     def record_event(self, code: str, live: LivePod, node: str = "", **facts: Any) -> None:
         """Record an event about a pod. `node` defaults to the pod's own node."""

@@ -8,6 +8,7 @@ the rollout has freed, such as a Pending Job's pod that gets the node of a delet
 from __future__ import annotations
 
 from collections.abc import Iterator
+from functools import cached_property
 from typing import Final
 
 from kschedx.base.record import replace
@@ -238,6 +239,11 @@ class _Description:
             return None
         return max(bound.at_seconds - bound.pod.created_at, 0)
 
+    @cached_property
+    def _last_stop_nodes(self) -> dict[str, str]:
+        """The node on which a pod with each key has stopped last."""
+        return {event.pod.key: event.node for event in self.events if event.code == "stopped"}
+
     def _blocking_competitors(self, live: LivePod) -> tuple[str, ...]:
         """Return the keys of the competitors that keep the pending pod `live` from a node.
 
@@ -252,16 +258,8 @@ class _Description:
 
         # A StatefulSet's pod has the name of its predecessor. If competitors have taken that
         # predecessor's node, name only them.
-        former_nodes = [
-            event.node
-            for event in self.events
-            if event.code == "stopped" and event.pod.key == live.key
-        ]
-        on_former_node = [
-            key
-            for key, node in node_by_competitor.items()
-            if former_nodes and node == former_nodes[-1]
-        ]
+        former_node = self._last_stop_nodes.get(live.key)
+        on_former_node = [key for key, node in node_by_competitor.items() if node == former_node]
         return tuple(on_former_node or sorted(node_by_competitor))
 
     def _largest_pod_in_the_way(self) -> Iterator[tuple[str, str]]:

@@ -174,7 +174,7 @@ class NodeView:
         if not removed:
             return self
         removed_keys = {pod.key for pod in removed}
-        remaining = tuple(pod for pod in self.pods if pod.key not in removed_keys)
+        remaining = tuple([pod for pod in self.pods if pod.key not in removed_keys])
         return self._with_pods(remaining, (), removed)
 
     def without_lower_priority(self, priority: int) -> tuple[NodeView, tuple[PodView, ...]]:

@@ -10,6 +10,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
 from collections.abc import Set as AbstractSet
+from itertools import filterfalse
 
 from kschedx.base.work import Units, charge_work
 from kschedx.model.api.selectors import Selector
@@ -96,10 +97,13 @@ def select_pods(
 
 def _changed_namespaces(before: Sequence[PodView], after: Sequence[PodView]) -> set[str]:
     """Return the namespaces whose pods on a node differ, or are in another order."""
+    if after[:-1] == before:  # a pod was added, as by each binding
+        return {pod.namespace for pod in after[-1:]}
     unchanged = set(before).intersection(after)
-    if [pod for pod in before if pod in unchanged] != [pod for pod in after if pod in unchanged]:
+    is_unchanged = unchanged.__contains__
+    if list(filter(is_unchanged, before)) != list(filter(is_unchanged, after)):
         unchanged.clear()  # the order has changed, so all pods count as changed
-    return {pod.namespace for pod in (*before, *after) if pod not in unchanged}
+    return {pod.namespace for pod in filterfalse(is_unchanged, (*before, *after))}
 
 
 def index_by_anti_affinity(nodes: Iterable[NodeView]) -> NodesByAntiAffinity:

@@ -135,17 +135,19 @@ class SchedulingQueue(PriorityQueue):
         if not rejected_by:
             self._back_off(self._unschedulable.pop(entry.pod.key))
 
-    def fail_while(self, rejected_by: Rejects, now: Seconds) -> None:
+    def fail_while(self, rejected_by: Rejects, now: Seconds) -> list[str]:
         if now != self._flushed_at:
             self.flush_backoff(now)
         if self.peek() is None:
-            return
+            return []
         # If no pod is active, `peek` has found one that may be tried during its back-off.
         next_sub_queue = self._active or self._backoff
-        for entry, plugins in next_sub_queue.take_while(rejected_by):
+        taken = next_sub_queue.take_while(rejected_by)
+        for entry, plugins in taken:
             failed = QueuedPod(entry.pod, now, self._next_sequence(), entry.attempts + 1, plugins)
             self._unschedulable[entry.pod.key] = failed
             self._note_rejection(entry.pod, plugins)
+        return [entry.pod.key for entry, _ in taken]
 
     def _note_rejection(self, pod: PodView, plugins: frozenset[str]) -> None:
         if not plugins.isdisjoint(PLUGINS_BY_POD_CHANGE[PodChangeKind.ADDED]):

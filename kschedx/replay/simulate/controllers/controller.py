@@ -184,7 +184,7 @@ def cap_pods_to_create(world: World, owner: Owner, existing: int, missing: int) 
     replicas than can be simulated, so the pods beyond `pod_limit` are only counted, in
     `World.unsimulated_pods`.
     """
-    count = min(missing, max(pod_limit(world, owner, existing + missing) - existing, 0))
+    count = missing and min(missing, max(pod_limit(world, owner, existing + missing) - existing, 0))
     world.unsimulated_pods[owner] = missing - count
     return count
 

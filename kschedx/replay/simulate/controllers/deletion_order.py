@@ -13,15 +13,17 @@ are compared.
 
 from __future__ import annotations
 
-from collections.abc import Hashable, Iterable, Sequence
+from collections.abc import Iterable, Sequence
 from itertools import compress, islice
 from typing import Final, NamedTuple
 
+from kschedx.base.caching import LazyDict
 from kschedx.base.record import Record
 from kschedx.model.cluster.scheduling.accounting import Amounts
 from kschedx.model.cluster.scheduling.placement import RequiredNodeAffinity
 from kschedx.model.cluster.views.node_view import NodeView
 from kschedx.model.cluster.views.pod_view import PodView
+from kschedx.model.cluster.workloads.ownership import Owner
 from kschedx.replay.simulate.live_pod import LivePod
 from kschedx.replay.simulate.world import World
 
@@ -66,8 +68,6 @@ class DeletionOrder:
         """The shapes of the pending pods of other workloads; None until they are needed."""
         self._cache: dict[str, _FitsAfterDeletion] = {}
         """The effect of each pod's deletion, by pod key."""
-        self._has_room: dict[Hashable, list[bool]] = {}
-        """A cache from a node's free resources to whether each of `_other_pending` has room."""
 
     def choose_next(self, equals: Sequence[LivePod]) -> LivePod:
         """Return the pod to delete next from `equals`, which the controller ranks equally.
@@ -107,19 +107,14 @@ class DeletionOrder:
         shapes = self._other_pending
         node = self._world.cluster.nodes[live.node]
         # The requests of a pod that has ended are already free.
-        free_after = _free_on(node, {} if live.terminal else live.view.requests)
-
-        replacement_fits = True
-        if self._replacement is not None:
-            free_for_replacement = _free_on(node, {}) if self._beside else free_after
-            replacement_fits = self._replacement.fits(node, free_for_replacement)
-
-        room_key = tuple(free_after.items())
-        if room_key not in self._has_room:
-            self._has_room[room_key] = [shape.has_room(free_after) for shape in shapes]
-        pairs = zip(shapes, self._has_room[room_key], strict=True)
-        others_fit = tuple([has_room and shape.affinity.matches(node) for shape, has_room in pairs])
-        room_may_return = self._has_pod_to_be_replaced(compress(shapes, others_fit), node)
+        freed = {} if live.terminal else live.view.requests
+        replacement_fits = self._replacement is None or self._replacement.fits(
+            node, {} if self._beside else freed
+        )
+        others_fit = tuple([shape.fits(node, freed) for shape in shapes])
+        room_may_return = any(others_fit) and self._has_pod_to_be_replaced(
+            compress(shapes, others_fit), node
+        )
         effect = _FitsAfterDeletion(others_fit, replacement_fits, room_may_return)
         self._cache[live.key] = effect
         return effect
@@ -151,32 +146,29 @@ class _Shape(Record):
     def of(cls, pod: PodView) -> _Shape:
         return cls(pod, RequiredNodeAffinity.of(pod.pod))
 
-    def fits(self, node: NodeView, free: Amounts) -> bool:
-        return self.has_room(free) and self.affinity.matches(node)
-
-    def has_room(self, free: Amounts) -> bool:
+    def fits(self, node: NodeView, freed: Amounts) -> bool:
+        """Return whether the pod fits the node after a pod with the requests `freed` has left."""
+        allocatable = node.allocatable
+        used = node.requested
         for name, wanted in self.pod.requests.items():
-            if wanted > 0 and wanted > free.get(name, 0):
+            if wanted <= 0:
+                continue
+            if name not in allocatable:
                 return False
-        return True
-
-
-def _free_on(node: NodeView, freed: Amounts) -> Amounts:
-    """Return the node's free resources after a pod with the requests `freed` has left."""
-    used = node.requested
-    return {
-        resource: total - used.get(resource, 0) + freed.get(resource, 0)
-        for resource, total in node.allocatable.items()
-    }
+            if wanted > allocatable[name] - used.get(name, 0) + freed.get(name, 0):
+                return False
+        return self.affinity.matches(node)
 
 
 def _other_pending_shapes(world: World, live: LivePod) -> list[_Shape]:
     """Return the distinct shapes of the pending pods that are not of the workload of `live`."""
-    owner = world.store.workload_of(live)
+    store = world.store
+    workload = store.workload_of(live)
+    is_same_workload = LazyDict[Owner, bool](lambda owner: store.top_owner(owner) == workload)
     shapes: dict[str, PodView] = {}
     for key, view in islice(world.cache.pending_pods.items(), MAX_WAITING_PODS):
-        waiting = world.store.pods.get(key)
-        if waiting is not None and owner is not None and world.store.workload_of(waiting) == owner:
+        waiting = store.pods.get(key)
+        if waiting is not None and waiting.owner is not None and is_same_workload[waiting.owner]:
             continue
         spec = view.pod.spec
         # The parts of a shape contain dicts, so their text serves as the key.

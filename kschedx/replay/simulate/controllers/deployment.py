@@ -13,12 +13,13 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from fractions import Fraction
 from typing import Final
 
+from kschedx.base.caching import cached_by_identity
 from kschedx.base.record import replace
 from kschedx.model.api.numbers import parse_integer
 from kschedx.model.api.pod import PodTemplate
 from kschedx.model.api.workloads.deployment import Deployment
 from kschedx.model.api.workloads.replicaset import ReplicaSet
-from kschedx.model.api.workloads.workload import TEMPLATE_HASH_LABEL
+from kschedx.model.api.workloads.workload import TEMPLATE_HASH_LABEL, Workload
 from kschedx.model.cluster.clock import Seconds
 from kschedx.model.cluster.workloads.ownership import Owner
 from kschedx.model.cluster.workloads.revisions import without_hash
@@ -40,10 +41,14 @@ MAX_REPLICAS_ANNOTATION: Final = "deployment.kubernetes.io/max-replicas"
 """The annotation with replicas plus maxSurge when a ReplicaSet was last scaled."""
 _NO_DEADLINE: Final = 2**31 - 1
 """The value of progressDeadlineSeconds that means "no deadline"."""
+_MAX_CACHED_TEMPLATES: Final = 64
 
 
 class _ReplicaSets:
-    """The ReplicaSets of one Deployment during one sync, with the limits of its strategy."""
+    """The ReplicaSets of one Deployment, with the limits of its strategy.
+
+    An instance is valid until the Deployment changes.
+    """
 
     def __init__(self, world: World, item: Deployment) -> None:
         self.world = world
@@ -53,14 +58,24 @@ class _ReplicaSets:
         limits = item.rollout_limits
         self.max_pods = self.wanted + limits.max_surge
         self.min_available = self.wanted - limits.max_unavailable
-        self._all: list[ReplicaSet] | None = None
-        """The cached result of `all`. It is dropped whenever a ReplicaSet is written."""
+        self._template = without_hash(item.spec.template)
+        self._is_current = cached_by_identity(self._equals_template, size=_MAX_CACHED_TEMPLATES)
+        self._stored: list[Workload] = []
+        """The ReplicaSets in the store when `_by_age` was sorted."""
+        self._by_age: list[ReplicaSet] = []
+
+    def _equals_template(self, template: PodTemplate) -> bool:
+        # The pod specs are compared first, which saves a copy of most templates.
+        return template.spec == self._template.spec and without_hash(template) == self._template
 
     def all(self) -> list[ReplicaSet]:
         """Return the Deployment's ReplicaSets, the oldest first."""
-        if self._all is None:
-            self._all = replica_sets_by_age(self.world, self.owner)
-        return self._all
+        store = self.world.store
+        stored = [store.workloads[owner] for owner in store.replica_sets_of(self.owner)]
+        if stored != self._stored:
+            self._stored = stored
+            self._by_age = replica_sets_by_age(self.world, self.owner)
+        return self._by_age
 
     def new(self) -> ReplicaSet | None:
         """Return the ReplicaSet that has the Deployment's current pod template, or None.
@@ -69,10 +84,7 @@ class _ReplicaSets:
         case, the one whose revision annotation equals the Deployment's is chosen. If there is none,
         the oldest is chosen. Upstream: FindNewReplicaSet.
         """
-        template = without_hash(self.item.spec.template)
-        # The pod specs are compared first, which saves a copy of most templates.
-        with_same_spec = (rs for rs in self.all() if rs.spec.template.spec == template.spec)
-        matching = [rs for rs in with_same_spec if without_hash(rs.spec.template) == template]
+        matching = [rs for rs in self.all() if self._is_current(rs.spec.template)]
         revision = self.item.metadata.annotations.get(REVISION_ANNOTATION)
         for replica_set in matching:
             if replica_set.metadata.annotations.get(REVISION_ANNOTATION) == revision:
@@ -104,7 +116,6 @@ class _ReplicaSets:
         annotations = {**replica_set.metadata.annotations, **self._size_annotations()}
         metadata = replace(replica_set.metadata, annotations=annotations)
         self.world.set_workload(replace(replica_set, metadata=metadata))
-        self._all = None
 
     def _size_annotations(self) -> dict[str, str]:
         return {
@@ -118,13 +129,19 @@ class _ReplicaSets:
         labels = {**template.metadata.labels, TEMPLATE_HASH_LABEL: template_hash(template)}
         template = replace(template, metadata=replace(template.metadata, labels=labels))
         create_replica_set(self.world, self.item, template, size, self._size_annotations())
-        self._all = None
 
 
 class DeploymentController(Controller[Deployment]):
     """Scales the ReplicaSets of a Deployment. Their own controllers create the pods."""
 
     model_basis = Basis.COMPARED
+    _sets: _ReplicaSets | None = None
+
+    def _replica_sets(self) -> _ReplicaSets:
+        item = self.item
+        if self._sets is None or self._sets.item is not item:
+            self._sets = _ReplicaSets(self.world, item)
+        return self._sets
 
     def sync(self) -> None:
         """Scale the ReplicaSets by one step. Upstream: syncDeployment."""
@@ -132,7 +149,7 @@ class DeploymentController(Controller[Deployment]):
         item = self.item
         if item.metadata.deletion_timestamp is not None:
             return
-        sets = _ReplicaSets(world, item)
+        sets = self._replica_sets()
         if item.paused or _is_resized(sets):
             _scale_proportionally(sets)
         elif item.recreates:
@@ -142,7 +159,7 @@ class DeploymentController(Controller[Deployment]):
         resync_when_available(world, self.owner, item.min_ready_seconds)
 
     def _new_replica_set(self) -> Owner | None:
-        newest = _ReplicaSets(self.world, self.item).new()
+        newest = self._replica_sets().new()
         return None if newest is None else Owner.of(newest)
 
     def updated_pods(self, pods: Sequence[LivePod]) -> Sequence[LivePod]:
