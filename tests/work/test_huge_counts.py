@@ -7,6 +7,7 @@ from pathlib import Path
 import pytest
 
 from kschedx.base.work import work_done
+from kschedx.replay.simulate import pod_limit
 from tests.questions import ask
 from tests.replay.simulate.clusters import deployment, node
 from tests.screens import flat
@@ -134,7 +135,9 @@ def test_surge_of_billions_of_pods_is_harmless():
     assert answer_at_once("check new.json -f small.json --complete").out.startswith("OK")
 
 
-def test_more_pods_than_are_simulated_are_not_stuck_if_they_may_fit():
-    command = "simulate-upgrade deploy/web --replicas 2000 -f large.json --complete"
+@pytest.mark.parametrize(("replicas", "verdict"), [(1202, "OK"), (1203, "Not checked")])
+def test_more_pods_than_are_simulated_are_not_stuck_if_they_may_fit(monkeypatch, replicas, verdict):
+    monkeypatch.setattr(pod_limit, "MAX_NEW_PODS", 1200)  # the workload has 2 pods
+    command = f"simulate-upgrade deploy/web --replicas {replicas} -f large.json --complete"
 
-    assert ask(*command.split()).out.startswith("Not checked")
+    assert ask(*command.split()).out.startswith(verdict)

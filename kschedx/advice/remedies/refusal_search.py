@@ -88,7 +88,7 @@ from kschedx.replay.simulate.effect_reader import active_pods_of
 from kschedx.replay.simulate.experiment import Experiment
 from kschedx.replay.simulate.outcome import Outcome, StopCode
 from kschedx.replay.simulate.placing import work_to_place
-from kschedx.replay.simulate.pod_limit import MAX_PODS_PER_CONTROLLER
+from kschedx.replay.simulate.pod_limit import MAX_PODS_IN_SEARCH
 from kschedx.replay.simulate.rollout import Rollout
 from kschedx.replay.simulate.scenario import PlainChange
 from kschedx.rows.row import Label, Row, result_row
@@ -155,7 +155,7 @@ class RefusalSolver(Solver[_RefusalEdits]):
         pod = pod_from_template(workload.template, workload, workload.name, {}, "")
         self._pod = replace(pod, metadata=replace(pod.metadata, uid=workload.metadata.uid))
 
-        pod_count = min(workload.desired_pods, MAX_PODS_PER_CONTROLLER)
+        pod_count = min(workload.desired_pods, MAX_PODS_IN_SEARCH)
         node_count = len(self._cluster.nodes)
         is_affordable = work_to_place(pod_count, node_count) <= Allowance(SearchKind.FIXES).left
         can_simulate = node_count > 0 and is_affordable and not why_not_simulated(workload)

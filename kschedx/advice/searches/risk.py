@@ -59,7 +59,7 @@ from kschedx.changes.verdicts.outcomes import change_outcome
 from kschedx.changes.verdicts.risk import DRAIN, ChangeOutcome, Risk, RiskCode
 from kschedx.model.api.storage import PersistentVolumeClaim
 from kschedx.replay.simulate.orders import MAX_RUNS
-from kschedx.replay.simulate.pod_limit import MAX_PODS_PER_CONTROLLER
+from kschedx.replay.simulate.pod_limit import MAX_PODS_IN_SEARCH
 from kschedx.rows.row import Label, Row
 
 _MAX_GOALS: Final = 8
@@ -259,7 +259,7 @@ def goals_of(result: ChangeResult, *, wants_all: bool) -> Iterator[GoalSearch]:
         wants_details=wants_all,
     )
     adds_too_many_pods = any(
-        effect.is_change_target and effect.wanted - effect.before > MAX_PODS_PER_CONTROLLER
+        effect.is_change_target and effect.wanted - effect.before > MAX_PODS_IN_SEARCH
         for effect in result.effects
     )
     if (

@@ -41,7 +41,7 @@ from kschedx.replay.simulate.end_state import add_moved_pods
 from kschedx.replay.simulate.experiment import LACKING_STOP_CODES, Experiment, WantedOutcome
 from kschedx.replay.simulate.initial_state import InitialState
 from kschedx.replay.simulate.outcome import Outcome
-from kschedx.replay.simulate.pod_limit import MAX_PODS_PER_CONTROLLER
+from kschedx.replay.simulate.pod_limit import MAX_PODS_IN_SEARCH
 
 if TYPE_CHECKING:
     from kschedx.advice.trials.as_printed import CommandsRun
@@ -305,7 +305,7 @@ class OutcomeSimulator:
     def _scale_up_if_short(self, edits: Edits, outcome: Outcome | None) -> Edits:
         """Return the edits with amounts for the pods that are still stuck in their `outcome`."""
         # No amount is known to be enough for more pods than a simulation creates.
-        max_pods = max(MAX_PODS_PER_CONTROLLER, len(self.cluster.snapshot.all(Pod)))
+        max_pods = max(MAX_PODS_IN_SEARCH, len(self.cluster.snapshot.all(Pod)))
         # `stop` is what keeps the workload from its `wanted` number of pods; None if nothing does.
         if not (outcome and outcome.stop and outcome.wanted <= max_pods):
             return edits

@@ -50,7 +50,7 @@ from kschedx.output.reports.what_if import Limit, MaximumReport
 from kschedx.replay.simulate.control_plane import ControlPlane
 from kschedx.replay.simulate.controllers.kinds import why_not_simulated
 from kschedx.replay.simulate.effect import Effect
-from kschedx.replay.simulate.pod_limit import MAX_PODS_PER_CONTROLLER
+from kschedx.replay.simulate.pod_limit import MAX_PODS_IN_SEARCH
 from kschedx.replay.simulate.rollout import Rollout, SimulatedRollout
 from kschedx.replay.simulate.unready_pods import Recovery
 from kschedx.rows.row import Label, Row, fit_rows_to_card
@@ -322,7 +322,7 @@ class _Search(Record, dict=True):
     def _find_upper_bound(self) -> int:
         """Return a value that does not complete, or else the first that is too high to try."""
         if self._is_scaling:
-            ceiling = max(MAX_PODS_PER_CONTROLLER, self._current) + 1
+            ceiling = max(MAX_PODS_IN_SEARCH, self._current) + 1
         elif self._server_limit is None:
             ceiling = 1 << _MAX_DOUBLINGS
         else:

@@ -12,8 +12,19 @@ from kschedx.model.cluster.views.pod_view import PodView
 from kschedx.model.cluster.workloads.ownership import Owner
 from kschedx.replay.simulate.world import World
 
-MAX_PODS_PER_CONTROLLER: Final = 1000
-"""Maximum number of pods that are simulated for one controller, unless it has more already."""
+MAX_NEW_PODS: Final = 5000
+"""The most pods that a workload of the `_QUICK_KINDS` may gain, and still be simulated in full."""
+_QUICK_KINDS: Final = frozenset(
+    {"Deployment", "Job", "ReplicaSet", "ReplicationController", "StatefulSet"}
+)
+"""The kinds whose controllers do not read all their pods in each sync."""
+MAX_PODS_OF_HUGE_WORKLOAD: Final = 1000
+"""The most pods to simulate for the controller of any other workload, unless it has more already.
+
+A part of the pods cannot show that all fit, so a larger part would seldom be worth its time.
+"""
+MAX_PODS_IN_SEARCH: Final = 1000
+"""The most new pods for which a search, such as one for a fix, repeats a simulation many times."""
 MAX_PODS_IN_CLUSTER: Final = 150_000
 """The most pods that Kubernetes supports in one cluster."""
 _EXTRA_PENDING_PODS: Final = 5
@@ -63,9 +74,23 @@ def pod_limit(world: World, owner: Owner, wanted: int) -> int:
     parent = world.store.owner_of(owner)
     siblings = world.initial.store.replica_sets_of(parent) if parent is not None else (owner,)
     existing = sum(map(world.initial.count_active_pods, siblings))
+    if wanted > MAX_PODS_OF_HUGE_WORKLOAD and _is_simulated_in_full(world, owner, existing):
+        return existing + MAX_NEW_PODS
     if wanted <= MAX_PODS_IN_CLUSTER:
-        return max(MAX_PODS_PER_CONTROLLER, existing)
+        return max(MAX_PODS_OF_HUGE_WORKLOAD, existing)
     return max(_pods_worth_simulating(world, owner, wanted), existing)
+
+
+def _is_simulated_in_full(world: World, owner: Owner, existing: int) -> bool:
+    """Return whether all pods are simulated of the workload that the controller `owner` is part of.
+
+    The workload has `existing` pods in the snapshot.
+    """
+    workload = world.store.top_owner(owner)
+    stored = world.store.workloads.get(workload)
+    if stored is None or workload.kind not in _QUICK_KINDS:
+        return False
+    return stored.desired_pods <= existing + MAX_NEW_PODS
 
 
 def _pods_worth_simulating(world: World, owner: Owner, wanted: int) -> int:
@@ -74,10 +99,10 @@ def _pods_worth_simulating(world: World, owner: Owner, wanted: int) -> int:
     # Even a Pending pod uses up a quota, or makes an autoscaler add a node.
     has_quota = bool(world.snapshot.in_namespace(ResourceQuota, owner.namespace))
     if has_quota or world.autoscaling is not None or len(workload.templates) > 1:
-        return MAX_PODS_PER_CONTROLLER
+        return MAX_PODS_OF_HUGE_WORKLOAD
     room = room_on_empty_nodes(world, world.cluster.view(world.admission.next_pod_of(workload)))
-    if room >= MAX_PODS_PER_CONTROLLER and wanted > room:
+    if room >= MAX_PODS_OF_HUGE_WORKLOAD and wanted > room:
         # No simulation would fill the nodes, and the count alone shows that the pods do not fit.
         # One pod for each node of a small cluster still shows whether the pods repel each other.
         return min(len(world.cluster.nodes), _MAX_SAMPLED_NODES) + _EXTRA_PENDING_PODS
-    return min(room + _EXTRA_PENDING_PODS, MAX_PODS_PER_CONTROLLER)
+    return min(room + _EXTRA_PENDING_PODS, MAX_PODS_OF_HUGE_WORKLOAD)

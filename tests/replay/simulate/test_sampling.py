@@ -7,7 +7,7 @@ from tests.changes.detection.manifests import deployment, named, running, saved
 from tests.questions import ask
 
 
-@patch("kschedx.replay.simulate.pod_limit.MAX_PODS_PER_CONTROLLER", 120)
+@patch("kschedx.replay.simulate.pod_limit.MAX_PODS_OF_HUGE_WORKLOAD", 120)
 def test_a_workload_beyond_the_limit_of_pods_is_simulated_in_few_orders(tmp_path):
     cluster = running(tmp_path, named(deployment(), "web"))
     huge = deployment(replicas=2**31 - 1, priorityClassName="system-cluster-critical")

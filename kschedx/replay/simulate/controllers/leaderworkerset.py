@@ -55,7 +55,7 @@ from kschedx.replay.simulate.controllers.templates import pod_from_template, tem
 from kschedx.replay.simulate.events import RESYNC
 from kschedx.replay.simulate.live_pod import LivePod
 from kschedx.replay.simulate.orders import Race
-from kschedx.replay.simulate.pod_limit import MAX_PODS_PER_CONTROLLER
+from kschedx.replay.simulate.pod_limit import MAX_PODS_OF_HUGE_WORKLOAD
 from kschedx.replay.simulate.world import World
 
 _MOMENT_SECONDS: Final = Fraction(1, 10)
@@ -263,7 +263,7 @@ class LeaderWorkerSetController(Controller[LeaderWorkerSet]):
     @property
     def _indexes(self) -> range:
         """The indexes of the groups that should run, up to the limit of what is simulated."""
-        limit = max(MAX_PODS_PER_CONTROLLER, self.world.initial.count_active_pods(self.owner))
+        limit = max(MAX_PODS_OF_HUGE_WORKLOAD, self.world.initial.count_active_pods(self.owner))
         return range(min(self._group_count, limit))
 
     def _record_revision(self, item: LeaderWorkerSet) -> bool:
