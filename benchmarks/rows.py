@@ -19,6 +19,7 @@ from benchmarks.clusters import (
     karpenter,
     kueue,
     large,
+    large_workload,
     one_per_node,
     platform,
     trace,
@@ -87,6 +88,8 @@ CLUSTERS: dict[str, Callable[[], Iterable[Raw]]] = {
     "full.json": partial(every_node.cluster, full=True),
     "evicting.json": every_node.evicting,
     "apart.json": one_per_node.cluster,
+    "large-deployment.json": large_workload.cluster,
+    "large-statefulset.json": partial(large_workload.cluster, kind="StatefulSet"),
     "trace.json": trace.cluster,
     "drain.json": drain.cluster,
     **{f"drain-{n}.json": partial(drain.cluster, nodes=n) for n in (30, 300)},
@@ -488,6 +491,16 @@ ROWS = (
         "upgrade-apart",
         "`simulate-upgrade` of 1,000 replicas with required anti-affinity: 1,000 nodes",
         "kschedx simulate-upgrade deploy/web -f apart.json --complete",
+    ),
+    Row(
+        "upgrade-large",
+        "`simulate-upgrade` of a Deployment with 1,000 replicas: 40 nodes",
+        "kschedx simulate-upgrade deploy/web -f large-deployment.json --complete",
+    ),
+    Row(
+        "upgrade-large-set",
+        "`simulate-upgrade` of a StatefulSet with 1,000 replicas: 40 nodes",
+        "kschedx simulate-upgrade sts/web -f large-statefulset.json --complete",
     ),
     Row(
         "upgrade-daemon",

@@ -1,4 +1,4 @@
-"""A step in the loss of nodes costs what it touches, however many other pods wait or run."""
+"""A step of a rollout or a node's loss costs what it touches, however many other pods there are."""
 
 import json
 import sys
@@ -17,11 +17,21 @@ from kschedx.replay.autoscalers.karpenter.daemons import DaemonPodIndex
 from kschedx.replay.schedulers.kube.cycle import KubeScheduler
 from kschedx.replay.simulate.failure import FailNodes
 from kschedx.replay.simulate.orders import Choices
+from kschedx.replay.simulate.pod_index import PodIndex
+from kschedx.replay.simulate.pod_table import PodTable
 from kschedx.replay.simulate.sync_queue import SyncQueue
 from tests.builders import control_plane
 from tests.loading import snapshot_from_objects
 from tests.questions import ask_about
-from tests.replay.simulate.clusters import TIMING, deployment, node, pod
+from tests.replay.simulate.clusters import (
+    TIMING,
+    cluster,
+    deployment,
+    node,
+    pod,
+    rolled,
+    stateful_set,
+)
 
 FEW = 6
 MANY = 60
@@ -171,6 +181,51 @@ def test_effects_of_a_lost_node_do_not_look_at_the_other_pods_of_daemon_sets():
     few, many = map(calls_for_effects_of_second_loss, (FEW, MANY))
 
     assert many.total() == few.total() > 0
+
+
+def pods_read_in_rollout(monkeypatch, workload, replicas, workload_spec):
+    """Return how many pods are listed or indexed in one rollout."""
+    read = Counter()
+
+    def counting(method):
+        def counted(table, keys):
+            pods = method(table, keys)
+            read["listed"] += len(pods)
+            return pods
+
+        return counted
+
+    def catch_up(index, method=PodIndex.catch_up):
+        read["indexed"] += len(index._unseen_keys)
+        method(index)
+
+    names = [f"n{number}" for number in range(replicas // 4)]
+    web = workload("web", "100m", *names * 4, workload_spec=workload_spec)
+    with monkeypatch.context() as patch:
+        patch.setattr(PodTable, "with_keys", counting(PodTable.with_keys))
+        patch.setattr(PodTable, "_existing", counting(PodTable._existing))
+        patch.setattr(PodIndex, "catch_up", catch_up)
+        rollout = rolled(cluster(*map(node, names), web))
+    assert rollout.complete
+    return read.total()
+
+
+@pytest.mark.parametrize(
+    ("workload", "workload_spec"),
+    [
+        (deployment, {}),
+        (deployment, {"minReadySeconds": 5}),
+        (deployment, {"strategy": {"type": "Recreate"}}),
+        (stateful_set, {}),
+        (stateful_set, {"minReadySeconds": 5, "podManagementPolicy": "Parallel"}),
+    ],
+)
+def test_a_sync_reads_no_more_pods_with_twice_the_replicas(monkeypatch, workload, workload_spec):
+    few = pods_read_in_rollout(monkeypatch, workload, 20, workload_spec)
+    many = pods_read_in_rollout(monkeypatch, workload, 40, workload_spec)
+
+    # Each replica takes the same number of syncs.
+    assert 0 < many // 40 <= few // 20
 
 
 def test_workloads_sync_in_sorted_order_and_once_even_if_they_were_removed_and_queued_again():
