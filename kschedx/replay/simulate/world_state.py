@@ -92,7 +92,7 @@ class WorldState:
 
         # The objects of the cluster.
         initial = control_plane.initial_state(snapshot)
-        self._timestamp_at = cached_for_last(lambda now: initial.calendar.timestamp(now))
+        self._timestamp_at = cached_for_last(initial.calendar.timestamp)
         self.initial = initial
         """The cluster at second 0."""
         self.cache = SchedulerCache(initial.cluster)
