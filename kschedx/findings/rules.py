@@ -215,6 +215,13 @@ RULES: Final = (
         "with `--node-loss`: pods that do not fit elsewhere if their node fails",
     ),
     CheckRule(
+        "cannot-scale-up",
+        RiskTopic.MAXIMUM_OUT_OF_REACH,
+        Severity.WARNING,
+        "An autoscaler that cannot reach its maximum",
+        "with [`--all`](audit.md): an autoscaler whose maximum does not fit a quota or the nodes",
+    ),
+    CheckRule(
         "steals-slot",
         RiskTopic.TAKES_ROOM,
         Severity.ERROR,

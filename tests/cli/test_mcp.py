@@ -40,6 +40,7 @@ EVERY_TOOL: Final[dict[str, dict[str, Any]]] = {
     "simulate_upgrade": {"target": "sts/api"},
     "drain": {"nodes": ["worker-1"]},
     "check": {"manifests": MANIFEST},
+    "check_all": {},
     "try": {"commands": "kubectl cordon worker-2 && kubectl delete node worker-1"},
     "failure": {"nodes": ["worker-1"]},
     "max": {"target": "sts/api", "of": "cpu"},

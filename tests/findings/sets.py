@@ -7,11 +7,13 @@ import tempfile
 from pathlib import Path
 from typing import Any
 
+from kschedx.answers.manifests.audit import audit_cluster
 from kschedx.answers.manifests.check import check_cluster
 from kschedx.answers.manifests.check_result import check_report
 from kschedx.answers.question.setup import set_up
 from kschedx.base.record import replace
 from kschedx.changes.deploy.manifests.plan import ManifestChange
+from kschedx.changes.detection.audit.scope import AuditScope
 from kschedx.findings.findings import Finding
 from kschedx.findings.settings import CheckSettings
 from kschedx.input.files.manifests import Manifests, read_manifests
@@ -160,3 +162,10 @@ def found(snapshot: Snapshot, *parts: str, node_loss: bool = False) -> list[tupl
     """(rule, object, sentence) of every finding."""
     told = report(snapshot, manifests(*parts), CheckSettings(node_loss=node_loss)).findings
     return [(f.rule, str(f.object), f.message) for f in told]
+
+
+def audit_report(snapshot):
+    """Return the report of `check --all`, without its doubts about unread kinds."""
+    setup = set_up(stated=snapshot.version)
+    settings = CheckSettings(disabled_rules=frozenset(["not-checked"]))
+    return check_report(audit_cluster(snapshot, AuditScope(), setup, settings), settings)

@@ -39,6 +39,7 @@ class CheckedApply(Record):
     assumptions: tuple[Assumption, ...]
     in_base: int
     known: tuple[str, ...]
+    is_audit: bool = False
 
     @classmethod
     def across(cls, applies: Sequence[CheckedApply]) -> CheckedApply:
@@ -124,6 +125,7 @@ def check_report(result: CheckResult, settings: CheckSettings) -> CheckReport:
         node_count=apply.node_count,
         nodes_unread=apply.nodes_unread,
         cluster_assumed=apply.cluster_assumed,
+        is_audit=apply.is_audit,
         checked=apply.checked,
         findings=tuple(map(with_verdict_of_warning, result.findings)),
         outcome=apply.outcome,
@@ -142,7 +144,7 @@ def check_report(result: CheckResult, settings: CheckSettings) -> CheckReport:
         skipped_input_notes=result.notes.skipped,
         notes=result.notes.all,
         coverage=result.coverage,
-        excluded=settings.exclusions.patterns,
+        excluded=() if apply.is_audit else settings.exclusions.patterns,
     )
 
 

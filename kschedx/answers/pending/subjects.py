@@ -20,9 +20,7 @@ from kschedx.answers.pending.replay import AllReplays
 from kschedx.answers.question.resource_pods import ResourcePods
 from kschedx.answers.question.setup import control_plane_of
 from kschedx.answers.question.targets import find_node, find_object_by_name, kind_named_in_target
-from kschedx.base.errors import KschedxError
 from kschedx.base.record import Record, replace
-from kschedx.base.similar import closest_names, did_you_mean
 from kschedx.diagnosis.evidence import Subject
 from kschedx.diagnosis.investigation import Investigation, investigate
 from kschedx.diagnosis.leads.certainty import Certainty
@@ -354,14 +352,3 @@ def held_up_workloads(
         )
         if now.is_fault and has_cause:
             yield _after_waiting(now, replays).explanation()
-
-
-def require_namespace(snapshot: Snapshot, name: str | None) -> None:
-    """Raise KschedxError if all namespaces were read, and this one is not among them."""
-    known = snapshot.all(Namespace)
-    if name is None or name in known or not (known and snapshot.complete):
-        return
-    # `namespaces_read` has, for each kind, the namespaces in which its objects were read.
-    if not any(name in namespaces for namespaces in (snapshot.namespaces_read or {}).values()):
-        hint = did_you_mean(closest_names(name, known)) or None
-        raise KschedxError("no-such-namespace", f"namespace {name} does not exist", hint=hint)

@@ -25,14 +25,15 @@ from kschedx.answers.pending.subjects import (
     find_other_subject,
     held_up_workloads,
     investigate_subject,
-    require_namespace,
     subject_for,
 )
 from kschedx.answers.pending.why_additions import (
     all_notes,
+    audited_object,
     count_siblings,
     nearby_reports,
     sort_template_faults_first,
+    with_waiting_fault,
 )
 from kschedx.answers.pending.why_parts import (
     AllPods,
@@ -50,6 +51,7 @@ from kschedx.answers.question.targets import (
     find_node,
     find_target,
     means_all_pods,
+    require_namespace,
     resolve_hpa_target,
 )
 from kschedx.base.errors import KschedxError
@@ -131,6 +133,7 @@ def why(
         and means_all_pods(snapshot, question.target, question.namespace)
     ):
         question = replace(question, target=None)
+    audited = audited_object(snapshot, question.target, question.namespace)
     question = replace(question, target=_resolve_target(question, snapshot, setup))
     if setup.read_metrics is not None:  # A live cluster can also tell what the pods really use.
         from kschedx.answers.question.live_use import with_metrics_near
@@ -138,9 +141,11 @@ def why(
         pods = _find_pods_in_question(question, snapshot, setup)
         snapshot, setup = with_metrics_near(pods, snapshot, setup)
     replays = AllReplays(snapshot, setup, on_progress)
-    if question.target is None:  # An overview is only shown when it is complete.
+    # An overview is only shown when it is complete. So is an answer that may get a waiting fault.
+    if question.target is None or audited:
         question = question.without_previews()
     parts = _explain_question(question, replays)
+    parts = with_waiting_fault(parts, audited, replays, with_fixes=question.with_fixes)
     overview = _overview_of(parts, replays)
     is_overview = overview and isinstance(parts.target, AllPods)
     # `unknown_fields` has the fields that the input lacks, as in pasted `kubectl describe` text.
@@ -475,6 +480,7 @@ def _explain_all_pending(
         crashing=tuple(crashes),
         held_nodes=held_nodes,
         all_namespaces=namespace is None,
+        namespace=namespace or "",
         notes=notes,
         is_empty=is_empty,
         lacks_pods=snapshot.lacks_pods,

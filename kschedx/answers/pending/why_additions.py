@@ -9,23 +9,30 @@ is one labelled line of the answer.
 from __future__ import annotations
 
 from collections.abc import Container, Iterator, Sequence
+from contextlib import suppress
 from typing import Final
 
 from kschedx.advice.fixes import Fixes
 from kschedx.answers.pending.replay import AllReplays
-from kschedx.answers.pending.why_parts import Siblings, WhyParts
+from kschedx.answers.pending.why_parts import OneObject, Siblings, WhyParts
 from kschedx.answers.question.resource_pods import ResourcePods
+from kschedx.answers.question.targets import find_object_by_name, kind_named_in_target
+from kschedx.base.errors import KschedxError
+from kschedx.base.record import replace
 from kschedx.base.words import inflect, noun_and_names
 from kschedx.diagnosis.evidence import Evidence
 from kschedx.diagnosis.rejections.all_nodes import NO_LONGER_TRIED
 from kschedx.diagnosis.reported.agreement import AgreementStatus
 from kschedx.diagnosis.situation import FITS_NO_NODE
+from kschedx.model.api.horizontal_autoscaler import HorizontalPodAutoscaler
 from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.storage import PersistentVolumeClaim
+from kschedx.model.api.workloads.job import CronJob
 from kschedx.model.api.workloads.workload import REVISION_LABEL
 from kschedx.model.cluster.status.surroundings import Surroundings
 from kschedx.model.cluster.storage.claims import claim_name
+from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.cluster.workloads.pod_workload import BARE_POD, top_workload
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.output.reports.explanation import ExplainedWorkload, Explanation
@@ -194,3 +201,30 @@ def _revision_of(pod: Pod) -> tuple[str, str]:
     """Return what identifies the pod's template: its controller's name and its revision label."""
     owner = pod.metadata.controller
     return owner.name if owner else "", pod.labels.get(REVISION_LABEL, "")
+
+
+def audited_object(
+    snapshot: Snapshot, target: str | None, namespace: str | None
+) -> ObjectName | None:
+    """Return the CronJob or HPA that a target names. Their faults show only from time to time."""
+    kind = kind_named_in_target(snapshot, target, namespace) if target else None
+    if target is None or kind is None or kind.type not in (CronJob, HorizontalPodAutoscaler):
+        return None
+    *path, name = target.split("/")[1:] or [""]
+    with suppress(KschedxError):  # The error is raised again when the answer is built.
+        item = find_object_by_name(snapshot, kind, name, path[0] if path else namespace)
+        return ObjectName.of(item)
+    return None
+
+
+def with_waiting_fault(
+    parts: WhyParts, audited: ObjectName | None, replays: AllReplays, *, with_fixes: bool
+) -> WhyParts:
+    """Add what `check --all` says about the object `audited`, if nothing is wrong with it now."""
+    has_fault = parts.explanations or parts.has_faulty_workload or parts.kueue.admissions
+    if audited is None or has_fault or not isinstance(parts.target, OneObject):
+        return parts
+    from kschedx.answers.manifests.waiting_fault import waiting_fault_of
+
+    fault = waiting_fault_of(audited, replays.snapshot, replays.setup, with_fixes=with_fixes)
+    return replace(parts, target=replace(parts.target, waiting_fault=fault))

@@ -21,7 +21,13 @@ from kschedx.output.reports.admission import AdmissionExplanation
 from kschedx.output.reports.explanation import ExplainedWorkload, Explanation
 from kschedx.output.reports.node_results import PodOnNode
 from kschedx.output.reports.overview import OverviewRow
-from kschedx.output.reports.why import AlsoReported, WhyReport, featured_among, without_gated
+from kschedx.output.reports.why import (
+    AlsoReported,
+    WaitingFault,
+    WhyReport,
+    featured_among,
+    without_gated,
+)
 from kschedx.replay.simulate.effect import Effect
 from kschedx.rows.row import Row
 
@@ -74,6 +80,7 @@ class OneObject(Record):
     names_queued: bool = False
     siblings: Siblings = Siblings()
     on_cron_job: tuple[str, ...] = ()
+    waiting_fault: WaitingFault | None = None
 
 
 class AllPods(Record, kw_only=True):
@@ -81,6 +88,7 @@ class AllPods(Record, kw_only=True):
 
     asked: str
     all_namespaces: bool
+    namespace: str
     is_named_as_target: bool
     """Whether the question named the namespace as its target, such as "ns/shop"."""
     is_empty: bool
@@ -189,9 +197,11 @@ def why_report(
             alike_count=target.siblings.count,
             stands_for_workload=target.siblings.are_all_pending_pods,
             on_cron_job=target.on_cron_job,
+            waiting_fault=target.waiting_fault,
         )
     return build(
         all_namespaces=target.all_namespaces,
+        namespace=target.namespace,
         is_empty=target.is_empty,
         lacks_pods=target.lacks_pods,
         lacking=target.workloads_lacking_pods,

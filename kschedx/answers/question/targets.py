@@ -514,3 +514,14 @@ def _no_similar_name_hint(snapshot: Snapshot, kind: Kind, noun: str, count: int)
 
 def _empty_snapshot_hint(noun: str) -> str:
     return f"found no {noun}; to save them to a file: {_FETCH_COMMAND}"
+
+
+def require_namespace(snapshot: Snapshot, name: str | None) -> None:
+    """Raise KschedxError if all namespaces were read, and this one is not among them."""
+    known = snapshot.all(Namespace)
+    if name is None or name in known or not (known and snapshot.complete):
+        return
+    # `namespaces_read` has, for each kind, the namespaces in which its objects were read.
+    if not any(name in namespaces for namespaces in (snapshot.namespaces_read or {}).values()):
+        hint = did_you_mean(closest_names(name, known)) or None
+        raise KschedxError("no-such-namespace", f"namespace {name} does not exist", hint=hint)

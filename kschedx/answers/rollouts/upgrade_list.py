@@ -111,11 +111,11 @@ def simulate_all(
     # These are pods that other workloads may create, and that would take the room a rollout frees.
     competing_pods = extra_pods(control_plane, snapshot) if options.tests_arriving_pods else {}
     capacity_proof = CapacityProof(control_plane, snapshot, competing_pods)
-    workloads = _find_restartable_workloads(state, namespace)
+    workloads = find_restartable_workloads(state, namespace)
     unread_owners = sorted(unread_workloads(snapshot))
     if unread_owners:
         workloads = [workload for workload in workloads if not unread_owner(workload, snapshot)]
-    not_checked = _find_unchecked_workloads(state, workloads, unread_owners, namespace)
+    not_checked = find_unchecked_workloads(state, workloads, unread_owners, namespace)
     has_custom_resources = any(reason != _NOT_IN_INPUT for reason in not_checked.values())
     has_workloads = workloads or has_custom_resources
     if not has_workloads and not any(snapshot.was_read(kind) for kind in ROLLED_OUT):
@@ -223,7 +223,7 @@ def _sort_worst_first(rollouts: list[RolloutSummary]) -> None:
     )
 
 
-def _find_unchecked_workloads(
+def find_unchecked_workloads(
     state: InitialState,
     simulated: Sequence[Rollable],
     unread_owners: Sequence[Owner],
@@ -244,7 +244,7 @@ def _find_unchecked_workloads(
     return reasons
 
 
-def _find_restartable_workloads(state: InitialState, namespace: str | None) -> list[Rollable]:
+def find_restartable_workloads(state: InitialState, namespace: str | None) -> list[Rollable]:
     """Return the workloads whose rollouts can be simulated.
 
     Some operators delete the outdated pods of their StatefulSets themselves. The operator's custom

@@ -10,7 +10,7 @@ A `World` is the state of the simulated cluster, and a `LivePod` is a pod in it.
 
 from collections.abc import Collection, Hashable, Iterator, Mapping, Sequence
 from functools import cached_property
-from typing import Final, NamedTuple
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 from kschedx.base.record import Record, replace
 from kschedx.base.words import join_few_names
@@ -33,7 +33,10 @@ from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.admission.named_objects import NO_SERVICE_ACCOUNT, names_by_refusal_code
 from kschedx.model.cluster.nodes.daemon_pods import why_excluded
 from kschedx.model.cluster.startup.pod_starts import PodStart
-from kschedx.model.cluster.startup.required_objects import worst_lost_requirement
+from kschedx.model.cluster.startup.required_objects import (
+    missing_requirement,
+    worst_lost_requirement,
+)
 from kschedx.model.cluster.startup.start_obstacles import StartObstacle
 from kschedx.model.cluster.storage.claims import bound_volumes, named_claims
 from kschedx.model.cluster.views.cluster_view import ClusterView
@@ -51,6 +54,9 @@ from kschedx.replay.simulate.live_pod import LivePod
 from kschedx.replay.simulate.other_pods import may_run_on
 from kschedx.replay.simulate.world import World
 
+if TYPE_CHECKING:
+    from kschedx.changes.detection.audit.scope import AuditScope
+
 _NAMESPACE_WIDE_KINDS: Final = (LimitRange, Namespace, ResourceQuota, ServiceAccount)
 """The kinds whose changes may affect every new pod of their namespace."""
 
@@ -59,6 +65,8 @@ class Restart(NextPod):
     """The replacement of one running pod, in one state of the cluster."""
 
     old_pod: LivePod
+    is_audited: bool = False
+    """Whether a ConfigMap or Secret counts that was missing without a change."""
 
     @cached_property
     def source(self) -> Object:
@@ -132,6 +140,8 @@ class Restart(NextPod):
         """The worst obstacle to the new pod's start; None if there is none."""
         item = self.source
         world = self.world
+        if self.is_audited:
+            return missing_requirement(item, world.snapshot)
         stored = world.initial.snapshot.get(type(item), key_of(item))
         if stored is not None and templates_of(stored) != templates_of(item):
             # The template has changed without replacing this pod, and may have a fault of its own.
@@ -173,6 +183,8 @@ class NextRestarts(Record, dict=True):
     before: Snapshot
     left_out: Collection[Owner] = ()
     """The workloads that are not tested here, because their new pods are tested elsewhere."""
+    audit: AuditScope | None = None
+    """The workloads that are all tested, and whose failures count without a change; or None."""
 
     @cached_property
     def newly_failing(self) -> dict[Owner, Restart]:
@@ -181,7 +193,7 @@ class NextRestarts(Record, dict=True):
         for owner, restart in self._restarts:
             stop_if_out_of_work()
             if owner not in failing and restart.fails:
-                earlier = self._restart_before_change(owner, restart)
+                earlier = None if self.audit else self._restart_before_change(owner, restart)
                 if earlier is None or not earlier.fails:
                     failing[owner] = restart
         return failing
@@ -235,12 +247,17 @@ class NextRestarts(Record, dict=True):
         if not removed_kinds.isdisjoint(CONFIG_KINDS) and requirements_of(source, after) is None:
             return "the input lacks the names of the required ConfigMaps and Secrets"
         account = names_by_refusal_code(restart.old_pod.pod.spec, source, after)[NO_SERVICE_ACCOUNT]
-        if ServiceAccount.kind_name in removed_kinds and account is None:
+        # An audit has another doubt if the accounts themselves were not read.
+        is_audited = self.audit and isinstance(source, Workload) and after.all(ServiceAccount)
+        if (ServiceAccount.kind_name in removed_kinds or is_audited) and account is None:
             return "the input lacks the name of the ServiceAccount"
         level = SecurityLevel.of(namespace, after, self.world.server)
         earlier_level = SecurityLevel.of(namespace, self.before, self.world.server)
         if level and level != earlier_level and traits_of(source, after) is None:
             return "the input lacks the settings that Pod Security reads"
+        if restart.gets_node is None and self.audit:
+            # Without the rest of the cluster, the doubt `room` says so for all workloads.
+            return "" if after.lacks_rest_of_cluster else "it is not known whether one gets a node"
         if restart.gets_node is None:
             # That counts only if the pod was sure of a node before, or if its changed node bars it.
             earlier = self._restart_before_change(owner, restart)
@@ -284,16 +301,28 @@ class NextRestarts(Record, dict=True):
                 continue
             # A pod that a Node owns is a static pod, which the kubelet starts by itself.
             if owner.kind != "Node" and not workload_kind(owner.kind).runs_to_completion:
-                group = (live.owner, _claim_keys(live), self._node_changes.get(live.node))
-                restart_by_group.setdefault(
-                    group, (owner, Restart(world, self.control_plane, scale_ups, live))
-                )
+                group = (live.owner, _claim_keys(live), self._state_of_node(live))
+                restart = Restart(world, self.control_plane, scale_ups, live, bool(self.audit))
+                restart_by_group.setdefault(group, (owner, restart))
         return list(restart_by_group.values())
+
+    def _state_of_node(self, live: LivePod) -> Hashable:
+        """Return what a pod's node has in common with those on which a restart ends alike."""
+        if self.audit is None:
+            return self._node_changes.get(live.node)
+        node = self.world.cluster.nodes[live.node]
+        return node.node.spec.unschedulable, may_run_on(live.view, node)
 
     def _touched_pods(self) -> Iterator[LivePod]:
         """Yield the pods whose replacements the change may affect, some of them several times."""
         world = self.world
         pods = world.store.pods
+        if self.audit is not None:
+            for live in pods.values():
+                owner = world.store.workload_of(live)
+                if owner is not None and self.audit.covers(owner):
+                    yield live
+            return
         if any(world.webhooks.without_endpoint()):  # a webhook that is down may refuse any new pod
             yield from pods.values()
             return

@@ -7,7 +7,7 @@ the change, a `World`. A failure is reported only if the run would have started 
 
 from collections.abc import Callable, Collection, Iterator, Sequence
 from functools import cached_property
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 from kschedx.base.record import Record, replace
 from kschedx.base.work import stop_if_out_of_work
@@ -29,7 +29,10 @@ from kschedx.model.api.workloads.workload import Workload, runs_on_schedule, run
 from kschedx.model.cluster.admission.pod_creation import CreationRefusal
 from kschedx.model.cluster.admission.quotas import JOBS, QuotaRefusal, job_refusal
 from kschedx.model.cluster.clock import Timing
-from kschedx.model.cluster.startup.required_objects import worst_lost_requirement
+from kschedx.model.cluster.startup.required_objects import (
+    missing_requirement,
+    worst_lost_requirement,
+)
 from kschedx.model.cluster.startup.start_obstacles import StartObstacle
 from kschedx.model.cluster.views.pod_view import PodView
 from kschedx.model.cluster.wording.references import ObjectName
@@ -41,6 +44,9 @@ from kschedx.replay.apiserver.write import Refused, Write
 from kschedx.replay.simulate.control_plane import ControlPlane
 from kschedx.replay.simulate.world import World
 from kschedx.rows.refusals import refusal_reason, refusal_rows
+
+if TYPE_CHECKING:
+    from kschedx.changes.detection.audit.scope import AuditScope
 
 _KINDS_OF_CLUSTER: Final = (Node, CSINode, PersistentVolume, PriorityClass, RuntimeClass)
 """The kinds whose objects can stop a pod in any namespace."""
@@ -65,6 +71,8 @@ class NextRun(NextPod):
 
     Otherwise, every Job that may be deleted by then is assumed to be.
     """
+    is_audited: bool = False
+    """Whether a ConfigMap or Secret counts that was missing without a change."""
 
     @cached_property
     def source(self) -> Object:
@@ -95,6 +103,8 @@ class NextRun(NextPod):
     @cached_property
     def lack(self) -> StartObstacle | None:
         """A ConfigMap, Secret or key that the change takes from the pod; None if there is none."""
+        if self.is_audited:
+            return missing_requirement(self.cron_job, self.world.snapshot)
         return worst_lost_requirement(self.cron_job, self.world.snapshot)
 
     @cached_property
@@ -181,6 +191,8 @@ class NextRuns(Record, dict=True):
     writes: Sequence[Write]
     rolled_out: Callable[[], World] | None = None
     """A function that returns the cluster after the rollouts, if `world` does not have them."""
+    audit: AuditScope | None = None
+    """The CronJobs that are all tested, and whose failures count without a change; or None."""
 
     @cached_property
     def newly_failing(self) -> dict[ObjectName, NextRun]:
@@ -234,7 +246,7 @@ class NextRuns(Record, dict=True):
     def _run_before_change(self, run: NextRun) -> NextRun | None:
         """Return the same run without the change; None if there would have been no run."""
         stored = self.before.get(CronJob, key_of(run.cron_job))
-        if stored is None or stored.spec.suspend:
+        if self.audit or stored is None or stored.spec.suspend:
             return None
         return next_run_in(self._world_before_change, self.control_plane, stored)
 
@@ -271,8 +283,11 @@ class NextRuns(Record, dict=True):
         with_new_limits = {
             Owner.of(write.item) for write in self.writes if _sets_history_limit(write)
         }
+        is_audited = bool(self.audit)
         return [
-            NextRun(world, self.control_plane, scale_ups, item, with_new_limits)
+            NextRun(
+                world, self.control_plane, scale_ups, item, with_new_limits, is_audited=is_audited
+            )
             for item in cron_jobs
         ]
 
@@ -285,6 +300,8 @@ class NextRuns(Record, dict=True):
             is_same = stored is not None and stored.spec == cron_job.spec
             if is_same and not cron_job.spec.suspend and ObjectName.of(cron_job) not in written:
                 unchanged.append(cron_job)
+        if self.audit is not None:
+            return [item for item in unchanged if self.audit.covers(ObjectName.of(item))]
         if not unchanged or self._affects_all_namespaces:
             return unchanged
         # `written_configs` has the ConfigMaps and Secrets that the change writes or deletes.

@@ -43,6 +43,7 @@ from kschedx.replay.simulate.world import World
 
 if TYPE_CHECKING:
     from kschedx.changes.deploy.command_results import CommandResult
+    from kschedx.changes.detection.audit.scope import AuditScope
     from kschedx.changes.scenarios.drain.analysis import DrainAnalysis
     from kschedx.changes.scenarios.rollout.analysis import RolloutAnalysis
 
@@ -87,6 +88,8 @@ class AssessmentOptions(Record):
     """Whether to find all that stops a stuck workload's pods. A test of a fix needs the first."""
     tests_node_loss: bool = False
     """Whether to test if the written workloads could lose any one node."""
+    audit: AuditScope | None = None
+    """The objects whose faults count although nothing changes; None for a change."""
 
 
 class ChangeResult(Record, dict=True):
@@ -272,7 +275,9 @@ class ChangeResult(Record, dict=True):
             with_new_pods.update(
                 target.owner for target in self.targets if target.difference != SAME
             )
-        return NextRestarts(self.world, self.control_plane, self.before, with_new_pods)
+        return NextRestarts(
+            self.world, self.control_plane, self.before, with_new_pods, self.options.audit
+        )
 
     @cached_property
     def on_delete_replacements(self) -> OnDeleteReplacements:
@@ -287,7 +292,13 @@ class ChangeResult(Record, dict=True):
         if not self.looks_ahead:
             return None
         return NextRuns(
-            self.world, self.control_plane, self.before, self.targets, self.writes, self.rolled_out
+            self.world,
+            self.control_plane,
+            self.before,
+            self.targets,
+            self.writes,
+            self.rolled_out,
+            audit=self.options.audit,
         )
 
     @cached_property

@@ -136,6 +136,8 @@ class RiskOrigin(Record):
     """
     shared_cause_key: Hashable = None
     """The data that `cause` describes, if available. Findings are then grouped by it instead."""
+    plural_predicate: str = ""
+    """The end of a headline about all objects with this cause; empty for that of the rule."""
     blames_other_object: bool = False
     """Whether `label` is about another object, such as a quota. It then goes in the headline."""
     is_minor: bool = False

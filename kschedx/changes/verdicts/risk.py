@@ -83,6 +83,8 @@ class RiskCode(StrEnum):
     """A workload's next rollout would get stuck."""
     BLOCKS_DRAIN = "blocks-drain"
     """A disruption budget would block later drains."""
+    NO_SCALE_UP = "no-scale-up"
+    """An autoscaler could not reach its maximum."""
     SIDE_EFFECT = "side-effect"
     """Something else happens that is probably not meant, such as a field that is ignored."""
 
@@ -170,6 +172,8 @@ class RiskTopic(Enum):
     BROKEN_LINK = auto()
     NODE_LOSS = auto()
     """The pods would not fit elsewhere if their node failed."""
+    MAXIMUM_OUT_OF_REACH = auto()
+    """The pods that an autoscaler may ask for do not fit a quota or the nodes."""
     DELETED_CLAIM = auto()
     RECREATED_CLAIM = auto()
     RESET_REPLICAS = auto()

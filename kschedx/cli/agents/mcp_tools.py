@@ -20,7 +20,9 @@ from pydantic import Field
 from kschedx import __version__
 from kschedx.answers.any_change.script import try_script
 from kschedx.answers.any_change.written_objects import writes_of_manifests, writes_of_script
+from kschedx.answers.manifests.audit import audit_cluster
 from kschedx.answers.manifests.check import check
+from kschedx.answers.manifests.check_result import check_report
 from kschedx.answers.nodes.drain import DrainPlan, simulate_drain
 from kschedx.answers.nodes.each_node import CaseRunner
 from kschedx.answers.nodes.failure import FailurePlan, selects_zone, simulate_failure
@@ -40,6 +42,7 @@ from kschedx.changes.deploy.errors import UnreadableError
 from kschedx.changes.deploy.kubectl.reader import Readers, Script
 from kschedx.changes.deploy.manifests.plan import ManifestChange
 from kschedx.changes.deploy.shell.reading import read_script
+from kschedx.changes.detection.audit.scope import AuditScope
 from kschedx.changes.scenarios.drain.kubectl import DrainOptions
 from kschedx.cli.agents.mcp_cluster import CachedCluster, Scope, WhatIf
 from kschedx.cli.agents.mcp_errors import describe_error, require_reads_for_tool
@@ -63,6 +66,7 @@ from kschedx.cli.sources.live_cluster import add_cluster_options
 from kschedx.cli.sources.required_input import RequiredInput, with_required_nodes
 from kschedx.cli.sources.rereading import Rereader
 from kschedx.cli.sources.script_programs import ScriptPrograms
+from kschedx.findings.settings import CheckSettings
 from kschedx.input.files.manifests import parse_manifests
 from kschedx.model.api.selectors import parse_selector_text
 from kschedx.model.cluster.clock import Timing
@@ -328,6 +332,25 @@ class Tools:
             find_namespaces=partial(_namespaces_in, manifests, base),
         )
 
+    def check_all(
+        self,
+        namespace: Namespace = None,
+        proof: Proof = None,
+        *,
+        with_objects: WithObjects = "",
+        without_objects: WithoutObjects = None,
+        add_nodes: AddNodes = None,
+    ) -> str:
+        """List what would fail at the next restart, rollout, drain, CronJob run or scale-up."""
+
+        def ask(snapshot: Snapshot, setup: Setup) -> BriefReport:
+            result = audit_cluster(snapshot, AuditScope(namespace), setup)
+            return check_report(result, CheckSettings())
+
+        what_if = WhatIf(with_objects, without_objects, add_nodes, namespace)
+        key = ("check_all", namespace)
+        return self._answer(key, proof, ask, what_if, (namespace, None), RequiredInput.CHANGE)
+
     def try_(
         self,
         commands: Annotated[
@@ -531,6 +554,7 @@ def create_server(
         tools.simulate_upgrade,
         tools.drain,
         tools.check,
+        tools.check_all,
         tools.try_,
         tools.failure,
         tools.max,

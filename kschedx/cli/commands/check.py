@@ -11,7 +11,7 @@ import functools
 import json
 import shlex
 import sys
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from contextlib import redirect_stdout
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Final
@@ -114,6 +114,14 @@ def check(
         ),
     ] = None,
     *,
+    audits: Annotated[
+        bool,
+        typer.Option(
+            "--all",
+            help="Take no manifests, and check the cluster's own workloads: what would fail at "
+            "the next restart, rollout, drain, run or scale-up. -n narrows it to one namespace.",
+        ),
+    ] = False,
     base: Annotated[
         list[str] | None,
         _finding_option(
@@ -250,7 +258,7 @@ def check(
         str | None,
         namespace_option(
             help="The namespace for objects that do not state one. Default: "
-            "that of the context, or default.",
+            "that of the context, or default. With --all: the only namespace to check.",
         ),
     ] = None,
     output: Annotated[
@@ -278,10 +286,22 @@ def check(
       kschedx check . --no-cluster
       kschedx check prod/ --base-ref origin/main -f cluster.json
       kschedx check . -f cluster.json --diff | git apply
+      kschedx check --all
     """
     paths = manifests or []
-    if not paths:
-        raise no_manifests_error(sources.filenames or ())
+    only_for_manifests = {
+        "manifests": paths,
+        "--no-cluster": no_cluster,
+        "--base": base,
+        "--prune": prune is not None,
+        "--server-side": server_side is not None,
+        "--node-loss": node_loss,
+        "--exclude": exclude,
+        "--stdin-filename": stdin_filename,
+        "options for rendering": rendering != RenderingOptions(),
+        "--dry-run or --read-keys": asking != ServerQueryOptions(),
+    }
+    _require_one_subject(only_for_manifests, sources, audits=audits)
     if no_cluster and (sources.filenames or sources.add_nodes):
         option = "-f" if sources.filenames else "--add-nodes"
         raise UsageError("options-contradict", f"{option} cannot be used with --no-cluster")
@@ -331,7 +351,12 @@ def check(
     )
     try:
         run, setting_changes = without_own_leniency(run, settings_source, rendering)
-        result, patch = run.answer(rendering)
+        is_short = output is CheckFormat.TEXT and not details
+        result, patch = (
+            (run.audit(is_short=is_short, with_fixes=write_baseline is None), None)
+            if audits
+            else run.answer(rendering)
+        )
     except KschedxError as error:
         error.hint = hint_for_check_error(error, base or (), sources.filenames or ())
         raise
@@ -367,6 +392,17 @@ def check(
         sys.stdout.buffer.write(patch.text.encode())
     write_exit_code_remarks(report.accept_remarks)
     return EXIT_FINDING if report.failed else 0
+
+
+def _require_one_subject(given: Mapping[str, object], sources: Sources, *, audits: bool) -> None:
+    """Raise UsageError unless either manifests or --all say what to check.
+
+    `given` has the manifests, and the values of the options that apply only to them.
+    """
+    if not (audits or given["manifests"]):
+        raise no_manifests_error(sources.filenames or ())
+    if audits and (option := next((name for name in given if given[name]), None)):
+        raise UsageError("options-contradict", f"{option} cannot be used with --all")
 
 
 def _refuse_contradictions(

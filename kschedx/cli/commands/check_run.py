@@ -161,6 +161,23 @@ class CheckRun(Record, dict=True):
             result = replace(result, notes=result.notes.with_limit(note))
         return result, patch
 
+    def audit(self, *, is_short: bool, with_fixes: bool) -> CheckResult:
+        """Check the cluster's own workloads. If `is_short`, only the worst problems get a fix."""
+        from kschedx.answers.manifests.audit import MAX_FIXED_PROBLEMS, audit_cluster
+        from kschedx.changes.detection.audit.scope import AuditScope
+
+        snapshot, setup = self._cluster
+        max_fixed = MAX_FIXED_PROBLEMS if is_short else None
+        with self._progress("checking"):
+            return audit_cluster(
+                snapshot,
+                AuditScope(self.namespace),
+                setup,
+                self.settings,
+                self.accepted,
+                max_fixed_problems=max_fixed if with_fixes else 0,
+            )
+
     def _read_and_check(
         self, rendering: RenderingOptions
     ) -> tuple[CheckResult, RepositoryPatch | None]:

@@ -9,7 +9,7 @@ The fields and `@published` properties appear in JSON, except for the `Hidden` f
 """
 
 from collections import Counter
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Hashable, Iterable, Iterator, Mapping, Sequence
 from typing import Annotated, Final, Self
 
 from kschedx.advice.fix import Fix
@@ -149,7 +149,8 @@ class Problem(Record, FindingMixin):
         if others:
             # Findings without a cause are fields with one value, and an object may have several.
             subject = f"{len(findings)} {'objects' if first.cause else 'fields'}"
-            headline = f"{subject} {RULE_BY_CODE[first.rule].plural_predicate}"
+            predicate = first.plural_predicate or RULE_BY_CODE[first.rule].plural_predicate
+            headline = f"{subject} {predicate}"
             all_agree = all(
                 (other.label, other.rows) == (first.label, first.rows) for other in others
             )
@@ -280,6 +281,8 @@ class CheckReport(Report, kw_only=True):
     """Whether the nodes of a real cluster were not read, so that `node_count` is 0."""
     cluster_assumed: bool = False
     """Whether no cluster was read (--no-cluster). The first of the notes says what was assumed."""
+    is_audit: bool = False
+    """Whether the cluster's own workloads were checked (--all), and no manifests."""
     accepted: int = 0
     """The number of findings that are left out because the baseline file lists them."""
     in_base: int = 0
@@ -323,9 +326,8 @@ class CheckReport(Report, kw_only=True):
         """The findings grouped by their cause, the most severe first."""
         groups: dict[object, list[Finding]] = {}
         for index, finding in enumerate(self.findings):
-            cause = finding.cause if finding.shared_cause_key is None else finding.shared_cause_key
             # An empty cause concerns only one object, so its finding gets a group of its own.
-            key = (finding.severity, finding.rule, cause) if finding.cause else index
+            key = problem_key(finding) if finding.cause else index
             if not finding.cause and (place := _place_of_invalid_value(finding)):
                 key = (finding.severity, finding.rule, place)
             groups.setdefault(key, []).append(finding)
@@ -410,15 +412,18 @@ class CheckReport(Report, kw_only=True):
         verdict = self.assessment.verdict
         risks = self.assessment.risks
         is_certain = any(risk.is_certain for risk in risks if risk.verdict is verdict)
-        return "" if is_certain else _SENTENCE_IF_UNCERTAIN.get(verdict, "")
+        return "" if is_certain or self.is_audit else _SENTENCE_IF_UNCERTAIN.get(verdict, "")
 
     @property
     def _finding_counts_text(self) -> str:
         """The numbers of findings, such as "1 new error and 2 existing warnings"; empty if none."""
         counts = Counter[str]()
         # The first item of `sort_key` is the rank of the severity.
+        findings: Iterable[Finding] = self.findings
+        if self.is_audit:  # it counts each cause once
+            findings = {problem_key(finding): finding for finding in findings}.values()
         worst_first = sorted(
-            self.findings, key=lambda finding: (finding.sort_key[0], not finding.is_new)
+            findings, key=lambda finding: (finding.sort_key[0], not finding.is_new)
         )
         for finding in worst_first:
             if finding.rule == NOT_CHECKED and finding.severity is Severity.NOTE:
@@ -447,7 +452,8 @@ class CheckReport(Report, kw_only=True):
             workloads = format_count(len(self.checked), "workload")
             text = f"{finding_counts or no_problems} in {workloads}, {against_nodes}."
             is_at_risk = finding_counts and self.outcome is ChangeOutcome.AT_RISK
-            if is_at_risk and not self._uncertainty_text:  # that text says "may" already
+            # `_uncertainty_text` says "may" already, and an audit has no change.
+            if is_at_risk and not (self._uncertainty_text or self.is_audit):
                 text += " The change is at risk."
             if self.not_checked:
                 text += f" {unchecked_objects} not checked."
@@ -521,6 +527,14 @@ class CheckReport(Report, kw_only=True):
         if self.cut_short_clause:
             clauses.append(self.cut_short_clause)
         return tuple(clauses)
+
+
+def problem_key(finding: Finding) -> Hashable:
+    """Return what the findings with the same cause have in common."""
+    if not finding.cause:
+        return finding.key
+    cause = finding.cause if finding.shared_cause_key is None else finding.shared_cause_key
+    return finding.severity, finding.rule, cause
 
 
 def _place_of_invalid_value(finding: Finding) -> tuple[object, ...] | None:

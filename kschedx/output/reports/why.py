@@ -59,6 +59,17 @@ class AlsoReported(Record):
     """The Warnings that are older than the present state, or only repeat it."""
 
 
+class WaitingFault(Record):
+    """A fault that shows only at the next run of a CronJob, or when an autoscaler scales up."""
+
+    rule: str
+    """The rule under which `check --all` reports it, such as "unschedulable"."""
+    message: str
+    rows: tuple[Row, ...]
+    fixes: Hidden[Fixes | None] = None
+    """None if there was no search for fixes."""
+
+
 class WhyReport(Report, kw_only=True):
     """A report on why pods are Pending."""
 
@@ -101,6 +112,11 @@ class WhyReport(Report, kw_only=True):
 
     Set only if the user asked about all Pending pods.
     """
+    waiting_fault: WaitingFault | None = None
+    """What will fail for the CronJob or HPA that was asked about; null if nothing is known to.
+
+    It is not a finding, because no pod waits yet.
+    """
     admissions: tuple[AdmissionExplanation, ...] = ()
     """The workloads that wait for Kueue. Those with the same cause share one explanation."""
     gated: Hidden[frozenset[str]] = frozenset()
@@ -117,6 +133,8 @@ class WhyReport(Report, kw_only=True):
     """Notes on the input, and on other things that it shows, such as dead nodes."""
     all_namespaces: Hidden[bool] = False
     """Whether the question was about the Pending pods of all namespaces."""
+    namespace: Hidden[str] = ""
+    """The namespace, if the question was about the Pending pods of one."""
     is_empty: Hidden[bool] = False
     """Whether a question about all Pending pods found no pod, and no workload that lacks pods."""
     lacks_pods: Hidden[bool] = False
@@ -167,6 +185,13 @@ class WhyReport(Report, kw_only=True):
         )
 
     @property
+    def is_all_clear(self) -> bool:
+        """Whether the question was about all pods, and nothing at all is wrong with them now."""
+        is_partial = self.is_empty or self.lacks_pods or self.next_steps is not None
+        has_problem = self.finding or self.overview or self._warning_signs()
+        return not (self._is_about_one_object or is_partial or has_problem)
+
+    @property
     def faulty_workloads(self) -> tuple[ExplainedWorkload, ...]:
         """The workloads of an overview that lack pods or are stuck."""
         return *self.lacking, *self.stuck
@@ -203,6 +228,8 @@ class WhyReport(Report, kw_only=True):
             return self.admission.message
         if not self.asked:
             return self.pod_verdict.message
+        if self.workload is not None and self.waiting_fault is not None:
+            return f"{self._workload_headline(self.workload)} But {self.waiting_fault.message}."
         if self.workload is not None:
             return self._workload_headline(self.workload)
         if self.full_answer:
@@ -363,6 +390,8 @@ class WhyReport(Report, kw_only=True):
     @published
     def creation_fixes(self) -> Fixes | None:
         """What to do about the workload or the input, and not about a pod; null if nothing."""
+        if self.waiting_fault is not None:
+            return self.waiting_fault.fixes
         if self.workload is None or self.admissions or not self.workload.fixes.items:
             return self.next_steps
         # These fixes are numbered after those of the pods, so all of those must be known first.
@@ -387,7 +416,7 @@ class WhyReport(Report, kw_only=True):
             return "Kueue was not replayed."
         if not any(explanation.was_replayed for explanation in self.explanations):
             fixes = self.creation_fixes.items if self.creation_fixes else ()
-            if any(fix.is_simulated for fix in fixes):
+            if self.waiting_fault or any(fix.is_simulated for fix in fixes):
                 return f"Simulated with {self.scheduler_name}."
             return "The scheduler was not replayed."
         statuses = {

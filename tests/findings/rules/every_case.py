@@ -11,7 +11,7 @@ from kschedx.findings.settings import CheckSettings
 from kschedx.input.files.manifests import read_manifests
 from kschedx.replay.schedulers.choice import SchedulerChoice
 from tests.findings.rules.objects import TWO
-from tests.findings.sets import manifests, report
+from tests.findings.sets import audit_report, manifests, report
 
 CASES = {
     (code, name): case
@@ -29,6 +29,8 @@ def report_of(code, name):
         Path("app").mkdir()
         Path("app", first).write_text(second)
         return report(TWO, read_manifests(["app"]))
+    if code == "cannot-scale-up":
+        return audit_report(first)
     if code == "unknown-field":
         setup = set_up(SchedulerChoice("legacy"), first.version)
         return check(first, ManifestChange(manifests(*second)), setup)

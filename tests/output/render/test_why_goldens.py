@@ -34,6 +34,7 @@ FIXTURES = Path(__file__).parents[2] / "fixtures"
 EXAMPLES = ("devices", "pending", "spread", "volumes")
 SHOWN_IN_THE_DOCS = (
     "team",
+    "waiting",
     "deadlock",
     "gang",
     "idle",

@@ -109,14 +109,16 @@ def detect(change: ChangeResult) -> Iterator[Issue]:
         return iter(())
     origins = list(_budgets_over_jobs(change, written))
     doubts: list[Doubt] = []
-    drains_after = _Drains(plane, lambda: change.worst_run.result.snapshot)
+    drains_after = _Drains(
+        plane, lambda: change.worst_run.result.snapshot, is_audit=bool(options.audit)
+    )
     drains_before = _Drains(plane, lambda: change.before)
     for key, budget in sorted(_budgets_to_check(change, written).items()):
         # What a budget blocked before the change is not reported, except with
         # `reports_existing_problems`.
         old = (
             None
-            if options.reports_existing_problems
+            if options.reports_existing_problems or options.audit
             else change.before.get(PodDisruptionBudget, key)
         )
         old_pod_count = drains_before.count_pods(key) if old else 0
@@ -131,7 +133,8 @@ def detect(change: ChangeResult) -> Iterator[Issue]:
         if not options.max_explained_losses or budget.grows_back:
             continue
         if change.before.lacks_rest_of_cluster:  # a drain needs all nodes and pods
-            doubts += _doubts_about_room(budget, drains_after, change.before)
+            if not options.audit:  # that has one doubt about room for all budgets
+                doubts += _doubts_about_room(budget, drains_after, change.before)
             continue
         origin = next(_blocked_nodes(budget, drains_after), None)
         if origin and not (old and drains_before.blocked(old, old_pod_count)):
@@ -153,8 +156,11 @@ def _written_budgets(change: ChangeResult) -> set[str]:
     """Return the "namespace/name" of each budget that the change creates or alters.
 
     With the option `reports_existing_problems`, a budget that is written without any difference
-    counts too.
+    counts too. In an audit, all budgets in its scope do.
     """
+    if scope := change.options.audit:
+        budgets = change.world.snapshot.all(PodDisruptionBudget)
+        return {key for key, budget in budgets.items() if scope.covers(ObjectName.of(budget))}
     keys = set(map(key_of, new_or_changed_budgets(change.before, change.world.snapshot)))
     if change.options.reports_existing_problems:
         for write in change.writes:
@@ -325,9 +331,14 @@ class _Drains:
     """Simulates and caches the drains of single nodes in one state of the cluster.
 
     `cluster` returns that state. It is a function, so that the snapshot is built only if needed.
+    An audit has all budgets of a cluster. So it drains only one node for each, and only if the
+    budget allows no eviction at all.
     """
 
-    def __init__(self, plane: ControlPlane, cluster: Callable[[], Snapshot]) -> None:
+    def __init__(
+        self, plane: ControlPlane, cluster: Callable[[], Snapshot], *, is_audit: bool = False
+    ) -> None:
+        self._is_audit = is_audit
         self._plane = plane
         self._cluster = cluster
         self._runs: dict[str, DrainRun] = {}
@@ -357,6 +368,8 @@ class _Drains:
             allowed = 0
         nodes = state.cluster.nodes  # a pod can outlive its node
         pods_by_node = Counter(live.node for live in pods if live.node in nodes)
+        if self._is_audit:
+            return Counter(dict([] if allowed else sorted(pods_by_node.items())[:1]))
         return Counter({node: count for node, count in pods_by_node.items() if count > allowed})
 
     def blocked(self, budget: PodDisruptionBudget, wanted: int) -> dict[str, list[BlockedPod]]:

@@ -27,7 +27,7 @@ _MAX_EXPLAINED: Final = 3
 
 def detect(change: ChangeResult) -> Iterator[Risk]:
     """Yield a risk for each workload or CronJob whose next pod would not run after the change."""
-    if change.restarts is None:
+    if change.restarts is None or change.options.audit:  # `waiting_faults` reports an audit
         return
     yield from _failing_restarts(change, change.restarts.newly_failing)
     yield from _failing_replacements(change)

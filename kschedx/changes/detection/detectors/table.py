@@ -32,6 +32,7 @@ from kschedx.changes.detection.detectors import (
     traffic,
     undone,
     unread,
+    waiting_faults,
 )
 from kschedx.changes.detection.orders import with_targets_and_commands
 from kschedx.changes.detection.result import AssessmentOptions, ChangeResult, Detector
@@ -65,6 +66,7 @@ DETECTORS: Final[Sequence[Detector]] = (
     blocks_drain.detect,  # a disruption budget would block later drains
     side_effects.detect,  # something else happens that is probably not meant
     node_loss.detect,  # the pods of a lost node would fit nowhere else
+    waiting_faults.detect,  # in an audit, the next restart, rollout or scale-up would fail
     possible_rollouts.detect,  # a field that the input lacks may start a harmful rollout
     policies.detect,  # a policy or a webhook may refuse a write or its pods
     unread.detect,  # objects of a kind that was not read may show a risk

@@ -166,3 +166,5 @@ class LinkKind(Record, kw_only=True):
     """Whether the ends can be in different namespaces, so that `reads` are needed in all."""
     is_certain: bool = False
     """Whether such a link is known to be broken without a look at an earlier state."""
+    is_audited: bool = False
+    """Whether such a link is known to be broken in a cluster whose other end was read."""

@@ -129,11 +129,11 @@ def _state_at(moment: Moment, change: LinkedChange) -> LinkedCluster:
 
 
 def links_broken_in(cluster: LinkedCluster) -> Iterator[tuple[LinkKind, Link]]:
-    """Yield the links of one cluster that are broken for certain, whatever came before."""
+    """Yield the links of one cluster that an audit reports, whatever came before."""
     objects = cluster.snapshot.objects.values()
     namespaces = sorted({item.namespace for items in objects for item in items.values()})
     for kind in LINK_KINDS:
-        if kind.is_certain:
+        if kind.is_audited:
             for link in kind.find(cluster, namespaces):
                 if link.state is LinkState.BROKEN:
                     yield kind, link

@@ -63,6 +63,7 @@ LINK_KINDS: Final[Sequence[LinkKind]] = (
         find=routes.INGRESSES.find_port_links,
         explain=routes.INGRESSES.explain_port,
         is_certain=True,
+        is_audited=True,
     ),
     LinkKind(
         code=LinkCode.ROUTE_PORT,
@@ -73,6 +74,7 @@ LINK_KINDS: Final[Sequence[LinkKind]] = (
         explain=routes.GATEWAY_ROUTES.explain_port,
         crosses_namespaces=True,
         is_certain=True,
+        is_audited=True,
     ),
     # A route to a Service.
     LinkKind(
@@ -82,6 +84,7 @@ LINK_KINDS: Final[Sequence[LinkKind]] = (
         reads=(Ingress, Service),
         find=routes.INGRESSES.find_service_links,
         explain=routes.INGRESSES.explain_service,
+        is_audited=True,
     ),
     LinkKind(
         code=LinkCode.ROUTE_SERVICE,
@@ -90,6 +93,7 @@ LINK_KINDS: Final[Sequence[LinkKind]] = (
         reads=(HTTPRoute, GRPCRoute, Service),
         find=routes.GATEWAY_ROUTES.find_service_links,
         explain=routes.GATEWAY_ROUTES.explain_service,
+        is_audited=True,
         crosses_namespaces=True,
     ),
     # A probe to the port of a container. If the rollout waits for the probe, the verdict is Stuck.
@@ -201,6 +205,7 @@ LINK_KINDS: Final[Sequence[LinkKind]] = (
         reads=(),
         find=autoscalers.find_workload_links,
         explain=autoscalers.explain_missing_workload,
+        is_audited=True,
     ),
     LinkKind(
         code=LinkCode.AUTOSCALER_REQUEST,
@@ -209,6 +214,7 @@ LINK_KINDS: Final[Sequence[LinkKind]] = (
         reads=(HorizontalPodAutoscaler,),
         find=autoscalers.find_request_links,
         explain=autoscalers.explain_missing_request,
+        is_audited=True,
         explain_unknown=autoscalers.explain_unread_metrics,
     ),
     # An address in a variable or an argument to a Service.
@@ -229,6 +235,7 @@ LINK_KINDS: Final[Sequence[LinkKind]] = (
         find=addresses.find_stated_ports,
         explain=addresses.explain_stated_port,
         is_certain=True,
+        is_audited=True,
     ),
     # The same, to a port that is less clear, as in http://store or store:80.
     LinkKind(

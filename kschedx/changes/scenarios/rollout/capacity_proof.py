@@ -159,7 +159,7 @@ class CapacityProof:
                 self._keeps_capacity(name, node_pods, competitors)
                 for name, node_pods in by_node.items()
             )
-            and self._can_surge(item.surge_pods, pods[0].view)
+            and self.can_surge(item.surge_pods, pods[0].view)
         )
 
     def keeps_enough_ready(self, item: Rollable) -> bool:
@@ -258,7 +258,7 @@ class CapacityProof:
             return False
         return may_preempt or not all(map(competitor.is_rejected, self._cluster.nodes.values()))
 
-    def _can_surge(self, surge: int, pod: PodView) -> bool:
+    def can_surge(self, surge: int, pod: PodView) -> bool:
         """Return whether `surge` further pods like `pod` fit nodes that no pending pod fits."""
         if surge == 0:
             return True

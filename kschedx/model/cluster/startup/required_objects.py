@@ -452,6 +452,12 @@ def worst_lost_requirement(item: Object, cluster: Snapshot) -> StartObstacle | N
     return max(losses, key=lambda obstacle: obstacle.is_certain, default=None)
 
 
+def missing_requirement(item: Object, cluster: Snapshot) -> StartObstacle | None:
+    """Return an object or key that a stored workload requires, and that is known to be gone."""
+    obstacles = RequiredObjects(item, item, cluster).missing_object_obstacles()
+    return next((obstacle for obstacle in obstacles if obstacle.is_certain), None)
+
+
 def required_by_ready_pods(cluster: Snapshot, namespace: str) -> set[RequiredObject]:
     """Return the objects and keys that must have existed when the running pods started."""
     required: set[RequiredObject] = set()

@@ -225,8 +225,11 @@ def _warnings(fixes: Fixes) -> Iterator[Markup]:
 def _next_question(question: NextQuestion) -> Markup:
     """Render the object to ask about next.
 
-    Unlike the text output, this shows no command line, because a page is passed on to other people.
+    Unlike the text output, this names no input, because a page is passed on to other people.
     """
+    if not question.target:
+        command = " ".join(("kschedx", question.command, *question.options))
+        return tag("p", f"{question.introduction}: ", tag("code", command))
     return tag("p", f"{question.introduction}: ask about ", tag("code", question.target), ".")
 
 

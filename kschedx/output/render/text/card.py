@@ -19,7 +19,7 @@ from kschedx.base.record import replace
 from kschedx.model.cluster.wording.command_line import (
     CommandLine,
 )
-from kschedx.model.cluster.wording.printed_commands import with_source_options
+from kschedx.model.cluster.wording.printed_commands import source_options, with_source_options
 from kschedx.output.render.text.page import PIPE_WIDTH, Page, Style, wrap
 from kschedx.output.reports.cards.card import Card, CardEntry, NextQuestion, TimelineEvent, WhatToDo
 from kschedx.output.reports.settled import Settled
@@ -444,7 +444,11 @@ def source_sentence(page: Page) -> str:
 
 def _write_next_question(page: Page, question: NextQuestion) -> None:
     """Suggest the command for the full answer on one object, or else only name the object."""
-    if options := _follow_up_arguments(question, page.style):
+    if not question.target:
+        options = (*question.options, *source_options(page.style.arguments))
+    else:
+        options = _follow_up_arguments(question, page.style)
+    if options:
         command = shlex.join(("kschedx", question.command, *options))
         page.write_unwrapped(f"{question.introduction}: {command}", indent=0)
     else:

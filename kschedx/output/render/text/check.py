@@ -33,10 +33,13 @@ from kschedx.output.reports.cards.check import (
     summary_card,
 )
 from kschedx.output.reports.check import Affected, CheckReport, Coverage, Problem
+from kschedx.rows.row import Label
 
 _MIN_GUTTER: Final = 2
 _MAX_OBJECTS_OF_NOTE: Final = 5
 """The number of objects that a problem of severity "note" lists without --details."""
+_MAX_PROBLEMS_OF_AUDIT: Final = 20
+"""The number of problems that `check --all` lists without --details. They fit two screens."""
 
 
 def render_check(report: CheckReport, style: Style, *, verbose: bool = False) -> str:
@@ -52,7 +55,10 @@ def render_check(report: CheckReport, style: Style, *, verbose: bool = False) ->
     if not report.findings and not shows_everything:
         _write_clean_pass(page, report, tone)
         return page.text()
-    _write_problems(page, report.problems)
+    if report.is_audit and not style.details:
+        _write_audit(page, report.problems)
+    else:
+        _write_problems(page, report.problems)
     _write_notes(page, report, shows_everything=shows_everything)
     if style.details and report.coverage and report.coverage.parts:
         _write_repository_parts(page, report.coverage)
@@ -80,6 +86,27 @@ def _write_problems(page: Page, problems: Iterable[Problem]) -> None:
         else:
             _write_problem(page, group[0])
         page.blank_line()
+
+
+def _write_audit(page: Page, problems: Sequence[Problem]) -> None:
+    """Write the problems of `check --all` as one list, in which only the worst have a card."""
+    for problem in problems[:_MAX_PROBLEMS_OF_AUDIT]:
+        _write_headline(page, problem, problem.message)
+        if len(problem.objects) > 1:
+            names = join_few_names([str(affected.object) for affected in problem.objects])
+            page.write_prose(names, indent=_MIN_GUTTER + 2)
+        if _has_card_in_audit(problem):
+            write_below_verdict(page, shorten_to_one_screen(problem_card(problem), page.style))
+            page.blank_line()
+    if omitted := len(problems[_MAX_PROBLEMS_OF_AUDIT:]):
+        page.write_prose(f"and {omitted} more, which --details shows", style="quiet")
+    if omitted or (problems and not _has_card_in_audit(problems[-1])):
+        page.blank_line()
+
+
+def _has_card_in_audit(problem: Problem) -> bool:
+    """Return whether the short list shows what to do about a problem or a doubt."""
+    return bool(problem.fixes) or any(row.label is Label.CHECK for row in problem.rows)
 
 
 def _write_notes(page: Page, report: CheckReport, *, shows_everything: bool) -> None:

@@ -66,8 +66,9 @@ class NextQuestion(Record):
     """The words before the command, such as "More on the first"."""
     command: str
     """The subcommand, such as "why"."""
-    target: str
-    """The object to ask about, such as "deployment/shop/web"."""
+    target: str = ""
+    """The object to ask about, such as "deployment/shop/web"; empty if `options` say all."""
+    options: tuple[str, ...] = ()
 
 
 class WhatToDo(Record):

@@ -55,6 +55,9 @@ def why_card(report: WhyReport) -> Card:
         first = listed_causes[0]
         introduction = "More on the first" if main is None else "More on the next reason"
         next_question = NextQuestion(introduction, "why", first.workload_target or first.target)
+    elif report.is_all_clear:
+        scope = ("-n", report.namespace) if report.namespace else ()
+        next_question = NextQuestion("What would fail next", "check", options=("--all", *scope))
     also_reported = report.also_reported.items[:MAX_ALSO_REPORTED]
     return Card(
         verdict=report.message,
@@ -88,6 +91,8 @@ def _main_card_rows(report: WhyReport) -> Iterator[Row]:
     if report.featured_explanation is not None:
         yield from _pod_rows(report.featured_explanation)
     yield from workload_rows(report)
+    if report.waiting_fault is not None:
+        yield from report.waiting_fault.rows
     yield from other_pod_rows(report)
     yield from doubt_rows(report)
     yield from report.note_rows
@@ -201,6 +206,8 @@ def _tone(report: WhyReport) -> Tone:
     main = report.featured_explanation or report.workload
     if report.dead_nodes or (main and main.diagnosis.code in _DEAD_NODE_CODES):
         return Tone.WRONG
+    if report.waiting_fault is not None:
+        return Tone.WAITS
     return Tone.WRONG if report.finding or report.crashing else Tone.RIGHT
 
 

@@ -118,7 +118,8 @@ def test_without_an_earlier_state_only_what_is_certain_counts(replacements, coun
     cluster = read_files([str(tmp_path / "cluster.json")], complete=True, keeps_unread=True)
 
     assert len(links_in(alone)) == count
-    assert len(list(links_broken_in(LinkedCluster.of(cluster)))) == count
+    broken = links_broken_in(LinkedCluster.of(cluster))
+    assert sum(kind.is_certain for kind, _ in broken) == count
 
 
 def test_an_app_that_is_switched_off_is_left_alone(tmp_path):

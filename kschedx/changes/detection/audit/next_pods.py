@@ -1,0 +1,77 @@
+"""Finds the workloads that could not replace a pod, and the CronJobs that could not start a Job.
+
+For example, somebody has deleted a PriorityClass. The pods that name it keep running, and the API
+server refuses the first one that has to be replaced. `ChangeResult` has the tests of these pods.
+"""
+
+from collections.abc import Iterator
+from typing import Final
+
+from kschedx.base.record import replace
+from kschedx.changes.detection.audit.causes import origin_of_fault
+from kschedx.changes.detection.next_pod import NextPod
+from kschedx.changes.detection.result import ChangeResult
+from kschedx.changes.verdicts.origin import RiskOrigin
+from kschedx.changes.verdicts.risk import Obstacle, RiskTopic
+from kschedx.model.api.workloads.rollable import Rollable
+from kschedx.model.cluster.wording.references import ObjectName
+from kschedx.model.cluster.workloads.pod_counts import workload_state
+
+_ABOUT_NEXT_POD: Final = "next pod"
+
+
+def failing_next_pods(audit: ChangeResult) -> Iterator[Obstacle]:
+    """Yield the obstacle of each workload or CronJob whose next pod would not run."""
+    restarts = audit.restarts.newly_failing if audit.restarts else {}
+    for owner, restart in restarts.items():
+        name = ObjectName(*owner)
+        yield _obstacle_of(name, f"{name} could not replace a pod", restart)
+    runs = audit.next_cron_job_runs.newly_failing if audit.next_cron_job_runs else {}
+    for name, run in runs.items():
+        yield _obstacle_of(name, f"the next Job of {name} could not start", run)
+
+
+def _obstacle_of(name: ObjectName, headline: str, pod: NextPod) -> Obstacle:
+    origin = origin_of_fault(name, headline, pod.explain_failure(), pod.any_refusal)
+    origin = replace(
+        origin, about=_ABOUT_NEXT_POD, plural_predicate="could not start their next pod"
+    )
+    if pod.any_refusal is not None:
+        topic = RiskTopic.POD_REFUSED
+    elif pod.gets_node is False:
+        topic = RiskTopic.NO_NODE
+    else:
+        topic = RiskTopic.CANNOT_START
+        # Two namespaces may lack a Secret of the same name.
+        origin = replace(origin, shared_cause_key=(name.namespace, origin.cause))
+    return topic, origin
+
+
+def failing_workloads(audit: ChangeResult) -> Iterator[RiskOrigin]:
+    """Yield each workload that lacks Ready pods now, which `kschedx why` explains."""
+    initial = audit.world.initial
+    for target in audit.targets:
+        workload = target.item
+        if not isinstance(workload, Rollable):
+            continue
+        pods = [live for live in target.pods_in(audit.world) if live.active]
+        failing = [
+            live
+            for live in pods
+            if not (live.ready or live.key in initial.unready_pods.just_started)
+        ]
+        state = workload_state(audit.before, workload, audit.control_plane.server)
+        if failing:
+            fact = f"pod {failing[0].pod.name} is not Ready"
+        elif state.missing and state.not_created:
+            fact = "some of its pods are not created"
+        else:
+            continue
+        name = target.shown_name
+        yield RiskOrigin(
+            name,
+            f"{name} is already failing",
+            fact,
+            cause=("pods are missing or not Ready",),
+            plural_predicate="are already failing",
+        )

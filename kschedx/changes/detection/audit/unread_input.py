@@ -1,0 +1,91 @@
+"""Raises the doubts of an audit: what was not read may have a fault, or be the cause of one."""
+
+from collections.abc import Iterator
+from typing import Final
+
+from kschedx.base.words import join_all
+from kschedx.changes.detection.audit.scope import AuditScope
+from kschedx.changes.scenarios.missing_input import SAVE_ALL_PODS, how_to_save_rows, shown_kind
+from kschedx.changes.verdicts.origin import ABOUT_LATER_ROOM, ABOUT_UNREAD, RiskOrigin
+from kschedx.changes.verdicts.risk import Doubt, DoubtCode
+from kschedx.model.api.core import Namespace, Service, ServiceAccount
+from kschedx.model.api.horizontal_autoscaler import HorizontalPodAutoscaler
+from kschedx.model.api.meta import Object
+from kschedx.model.api.policy import LimitRange, PodDisruptionBudget, ResourceQuota
+from kschedx.model.api.routes import GRPCRoute, HTTPRoute, Ingress
+from kschedx.model.api.scheduling import PriorityClass, RuntimeClass
+from kschedx.model.api.storage import PersistentVolume, PersistentVolumeClaim
+from kschedx.model.api.workloads.daemonset import DaemonSet
+from kschedx.model.api.workloads.deployment import Deployment
+from kschedx.model.api.workloads.job import CronJob
+from kschedx.model.api.workloads.statefulset import StatefulSet
+from kschedx.model.cluster.status.missing_facts import describe_unseen_pods
+from kschedx.model.cluster.wording.references import ObjectName
+from kschedx.model.snapshot.kinds import BY_NAME, LINK_END_BY_NAME
+from kschedx.model.snapshot.snapshot import Snapshot
+
+ROUTE_KINDS: Final = (Ingress, HTTPRoute, GRPCRoute)
+"""The kinds that an audit needs, and that a live cluster lists only on demand."""
+_NEEDED_KINDS: Final[tuple[type[Object], ...]] = (
+    Deployment,
+    StatefulSet,
+    DaemonSet,
+    CronJob,
+    HorizontalPodAutoscaler,
+    PodDisruptionBudget,
+    ResourceQuota,
+    LimitRange,
+    Namespace,
+    ServiceAccount,
+    PriorityClass,
+    RuntimeClass,
+    PersistentVolumeClaim,
+    PersistentVolume,
+    Service,
+    *ROUTE_KINDS,
+)
+
+
+def doubts_about_input(cluster: Snapshot, scope: AuditScope) -> Iterator[Doubt]:
+    """Yield one doubt on the unread kinds, and one on the room if pods or nodes are unread."""
+    namespace = scope.namespace or cluster.sole_namespace
+    subject = ObjectName(Namespace.kind_name, "", namespace or "*")
+    namespaces = (scope.namespace,) if scope.namespace else cluster.only_namespaces or (None,)
+    unread = [
+        kind.kind_name
+        for kind in _NEEDED_KINDS
+        if not all(_was_read(kind, cluster, name) for name in namespaces)
+    ]
+    if cluster.lacks_rest_of_cluster:
+        # The doubt `room` covers all that is outside the namespaces.
+        unread = [kind for kind in unread if _is_namespaced(kind)]
+        outside = "the nodes" if cluster.has_unread_nodes else "the pods of other namespaces"
+        headline = "new pods may get no node"
+        origin = RiskOrigin(subject, headline, f"{outside} were not read", about=ABOUT_LATER_ROOM)
+        yield Doubt.of(origin, DoubtCode.ROOM, is_about_outcome=False)
+    elif why := describe_unseen_pods(cluster):
+        headline = "new pods may find no room"
+        origin = RiskOrigin(subject, headline, why, (SAVE_ALL_PODS,), about=f"{ABOUT_UNREAD}Pod")
+        yield Doubt.of(origin, DoubtCode.NOT_READ, is_about_outcome=False)
+    if unread:
+        kinds = join_all([shown_kind(kind) for kind in unread])
+        origin = RiskOrigin(
+            subject,
+            "some faults cannot be seen",
+            f"{kinds} objects were not read",
+            how_to_save_rows(cluster, *unread),
+            about=ABOUT_UNREAD + ",".join(unread),
+        )
+        yield Doubt.of(origin, DoubtCode.NOT_READ, is_about_outcome=False)
+
+
+def _is_namespaced(kind: str) -> bool:
+    return (LINK_END_BY_NAME.get(kind) or BY_NAME[kind]).namespaced
+
+
+def _was_read(kind: type[Object], cluster: Snapshot, namespace: str | None) -> bool:
+    if kind is ServiceAccount and not any(each.metadata.uid for each in cluster.all(kind).values()):
+        return False  # each namespace has one, so even a file that claims to be complete lacks them
+    if kind.kind_name in cluster.unrequested_kinds:  # it counts only where it was listed on demand
+        return namespace is not None and cluster.was_read(kind, namespace)
+    return cluster.was_read(kind)

@@ -1,0 +1,185 @@
+"""`check --all` names the faults that wait in a cluster, and nothing else."""
+
+import itertools
+import json
+import re
+
+import pytest
+
+from tests.findings import waiting_faults as faults
+from tests.questions import ask
+
+READY = [{"type": "Ready", "status": "True"}]
+
+
+def owned_by(owner, item):
+    metadata = owner["metadata"]
+    reference = {"apiVersion": "apps/v1", "kind": owner["kind"], "controller": True}
+    item["metadata"]["ownerReferences"] = [reference | {k: metadata[k] for k in ("name", "uid")}]
+    return item
+
+
+def running(items):
+    """Yield the objects, and the ReplicaSets and Ready pods of the workloads."""
+    nodes = itertools.cycle(faults.NODES)
+    for item in items:
+        namespace, name = item["metadata"]["namespace"], item["metadata"]["name"]
+        item["metadata"]["uid"] = f"{item['kind']}-{namespace}-{name}"
+        yield item
+        if item["kind"] not in ("Deployment", "StatefulSet"):
+            continue
+        owner, template = item, item["spec"]["template"]
+        if item["kind"] == "Deployment":
+            owner = faults.item("apps/v1", "ReplicaSet", namespace, f"{name}-1", spec=item["spec"])
+            owner["metadata"] |= {"uid": f"{namespace}-{name}-1", **template["metadata"]}
+            yield owned_by(item, owner)
+        for index in range(item["spec"]["replicas"]):
+            pod = faults.item("v1", "Pod", namespace, f"{owner['metadata']['name']}-{index}")
+            pod["metadata"] |= {"uid": f"{namespace}-{name}-pod-{index}", **template["metadata"]}
+            pod["spec"] = template["spec"] | {"nodeName": next(nodes), "priority": 0}
+            pod["status"] = {"phase": "Running", "conditions": READY}
+            yield owned_by(owner, pod)
+
+
+def cluster_file(folder, items, unread=""):
+    """Save a snapshot of a cluster with these objects. The kind `unread` was forbidden."""
+    status = {"allocatable": {"cpu": "8", "memory": "32Gi", "pods": "110"}, "conditions": READY}
+    objects = list(running(items))
+    for name in faults.NODES:
+        node = faults.item("v1", "Node", "", name, status=status)
+        node["metadata"]["labels"] = {"kubernetes.io/hostname": name, "kubernetes.io/os": "linux"}
+        objects.append(node)
+    for name in faults.namespaces():
+        objects.append(faults.item("v1", "Namespace", "", name))
+        objects += running([faults.item("v1", "ServiceAccount", name, "default")])
+    dump, file = folder / "dump.json", folder / "cluster.json"
+    dump.write_text(json.dumps({"apiVersion": "v1", "kind": "List", "items": objects}))
+    assert ask("snapshot", str(file), "-f", str(dump), "--complete").code == 0
+    if unread:
+        saved = json.loads(file.read_text())
+        saved["metadata"]["annotations"]["kschedx.io/unread"] = unread
+        file.write_text(json.dumps(saved))
+    return str(file)
+
+
+@pytest.fixture(scope="module")
+def broken(tmp_path_factory):
+    items = [*faults.sound_objects(), *faults.faulty_objects(), *faults.later_limits()]
+    return cluster_file(tmp_path_factory.mktemp("audit"), items)
+
+
+def audit(file, *options):
+    return ask("check", "--all", "-f", file, *options)
+
+
+def found_in(answer):
+    findings = json.loads(answer.out)["findings"]
+    return {
+        (each["rule"], "{kind} {namespace}/{name}".format(**each["object"])) for each in findings
+    }
+
+
+def test_each_waiting_fault_is_named_once_and_nothing_else(broken):
+    answer = audit(broken, "-o", "json")
+    assert found_in(answer) == faults.EXPECTED
+    assert answer.code == 1
+    problems = json.loads(answer.out)["problems"]
+    assert len(problems) == len(faults.EXPECTED) - 1  # two workloads lack the same class
+    severities = [problem["severity"] for problem in problems]
+    assert severities == sorted(severities)
+    assert all(problem["fixes"] for problem in problems)
+
+
+def test_the_fix_for_a_route_is_tested_and_has_a_command(broken):
+    screen = audit(broken, "-n", "route").out
+    assert "both ends then agree (simulated)" in screen
+    assert "kubectl patch ingress" in screen
+
+
+def test_no_fix_for_a_maximum_raises_the_minimum(broken):
+    screen = audit(broken, "-n", "max-nodes").out
+    assert "minReplicas" not in screen
+    assert "(simulated)" in screen
+
+
+def test_the_list_fits_two_screens_and_speaks_of_no_change(broken):
+    assert len(audit(broken).out.splitlines()) <= 80
+    words = " ".join(audit(broken, "--details").out.split())
+    assert not re.findall(r"(?i).{30}(?:(?:the|this|your) change|manifest|afterwards).{30}", words)
+
+
+def test_a_sound_cluster_is_ok(tmp_path):
+    answer = audit(cluster_file(tmp_path, faults.sound_objects()), "--fail-on", "risk")
+    assert answer.out.startswith(f"OK: no problems in {faults.SOUND_COUNT} workloads")
+    assert answer.code == 0
+
+
+@pytest.mark.parametrize("kind", ["ResourceQuota", "PriorityClass", "Ingress", "CronJob"])
+def test_a_kind_that_was_not_read_is_never_ok(tmp_path, kind):
+    items = [item for item in faults.sound_objects() if item["kind"] != kind]
+    answer = audit(cluster_file(tmp_path, items, unread=kind), "--fail-on", "risk")
+    assert "Not checked:" in answer.out
+    assert f"{kind} objects were not read" in " ".join(answer.out.split())
+    assert answer.code == 1
+
+
+def test_one_namespace_without_nodes_is_not_checked():
+    answer = audit("example:team", "-o", "json")
+    assessment = json.loads(answer.out)["assessment"]
+    assert assessment["verdict"] == "not-checked"
+    assert "room" in {doubt["code"] for doubt in assessment["doubts"]}
+
+
+def test_a_namespace_narrows_the_list(broken):
+    answer = audit(broken, "-n", "budget", "-o", "json")
+    assert found_in(answer) == {("blocks-drain", "PodDisruptionBudget budget/web")}
+    assert answer.code == 0
+    assert audit(broken, "-n", "budget", "--fail-on", "warning").code == 1
+    assert "did you mean" in audit(broken, "-n", "budgte").err.lower()
+
+
+def test_a_baseline_hides_only_the_known_findings(broken, tmp_path):
+    baseline = str(tmp_path / "baseline.json")
+    assert audit(broken, "-n", "class", "--write-baseline", baseline).code == 0
+    assert audit(broken, "-n", "class", "--baseline", baseline).code == 0
+    assert audit(broken, "-n", "account", "--baseline", baseline).code == 1
+
+
+def test_accept_passes_the_named_workload(broken):
+    accept = "--accept", "no-restart=deploy/account/web"
+    assert audit(broken, "-n", "account", *accept).code == 0
+    assert audit(broken, "-n", "label", *accept).code == 1
+
+
+@pytest.mark.parametrize("output", ["sarif", "junit", "github", "markdown", "html", "yaml"])
+def test_each_format_names_the_fault(broken, output):
+    answer = audit(broken, "-n", "account", "-o", output)
+    assert "could not replace a pod" in " ".join(answer.out.split())
+    assert answer.code == 1
+
+
+@pytest.mark.parametrize("option", [["web.yaml"], ["--no-cluster"], ["--diff"], ["--base", "old"]])
+def test_options_for_manifests_are_refused(option):
+    assert "cannot be used with --all" in ask("check", "--all", *option).err
+
+
+@pytest.mark.parametrize(
+    ("target", "namespace"), [("cronjob/job", "large-run"), ("hpa/web", "max-quota")]
+)
+def test_why_says_the_same_about_one_object(broken, target, namespace):
+    (problem,) = json.loads(audit(broken, "-n", namespace, "-o", "json").out)["problems"]
+    report = json.loads(ask("why", target, "-n", namespace, "-f", broken, "-o", "json").out)
+    assert report["waitingFault"]["message"] == problem["message"]
+    assert problem["message"] in report["message"]
+
+
+@pytest.mark.parametrize("target", ["cronjob/job", "hpa/web"])
+def test_why_finds_no_fault_of_a_sound_object(broken, target):
+    report = json.loads(ask("why", target, "-n", "sound", "-f", broken, "-o", "json").out)
+    assert report["waitingFault"] is None
+
+
+def test_a_healthy_why_mentions_the_audit():
+    answer = ask("why", "-n", "shop", "-f", "example:waiting")
+    assert "What would fail next: kschedx check --all -n shop -f example:waiting\n" in answer.out
+    assert "check --all" not in ask("why", "-f", "example:idle").out
