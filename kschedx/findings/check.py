@@ -23,11 +23,12 @@ from kschedx.changes.deploy.manifests.planning import plan_apply
 from kschedx.changes.deploy.manifests.removals import UnknownRemovals
 from kschedx.changes.deploy.manifests.simulated import ManifestApply, SimulatedApply
 from kschedx.changes.deploy.target import CHANGED, Target, workloads_of
-from kschedx.changes.detection.facts import HarmByApply, PodsNotCreated
+from kschedx.changes.detection.detectors.table import find_issues
+from kschedx.changes.detection.facts import HarmByApply, PodsNotCreated, QuotaStopsRollout
 from kschedx.changes.detection.manifests import assess_manifests
 from kschedx.changes.detection.new_pods.analysis import NewPodAnalysis
 from kschedx.changes.detection.result import AssessmentOptions, ChangeResult
-from kschedx.changes.detection.single_rollout import AssessedRollout
+from kschedx.changes.detection.single_rollout import AssessedRollout, assess_alone
 from kschedx.changes.detection.suspects import STRATEGY
 from kschedx.changes.verdicts.assessment import Assessment
 from kschedx.changes.verdicts.origin import ABOUT_UNREAD_LINK, NEXT_ROLLOUT, RiskOrigin
@@ -142,6 +143,9 @@ def add_fixes(finding: Finding, *, lacks_node: bool = False) -> Finding:
     if finding.topic is RiskTopic.POD_REFUSED or isinstance(finding.facts, PodsNotCreated):
         # A quota or a level of Pod Security is never assumed, but comes from the manifests.
         is_cluster_assumed = False
+    if isinstance(finding.facts, QuotaStopsRollout):  # only the search needs its assessment
+        assessed = assess_alone(finding.facts.rollout, find_issues)
+        finding = replace(finding, facts=AssessedRollout(assessed))
     if finding.facts or corrected or lacks_node:
         from kschedx.advice.searches.origin import corrected_values, fixes_for_origin  # slow
 

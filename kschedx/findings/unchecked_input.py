@@ -11,7 +11,10 @@ from typing import Final
 from kschedx.base.record import replace
 from kschedx.base.words import capitalized
 from kschedx.changes.deploy.manifests.plan import MUST_BE_RENDERED, UncheckedInput
-from kschedx.changes.detection.new_pods.unknowns import ABOUT_CUSTOM_RESOURCE, not_checked_origin
+from kschedx.changes.detection.detectors.unchecked_pods import (
+    ABOUT_CUSTOM_RESOURCE,
+    not_checked_origin,
+)
 from kschedx.changes.verdicts.origin import RiskOrigin
 from kschedx.changes.verdicts.risk import Doubt, DoubtCode, RiskTopic
 from kschedx.findings.findings import Finding

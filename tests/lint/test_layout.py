@@ -13,6 +13,8 @@ import pytest
 
 from kschedx.advice.remedies.table import REMEDIES
 from kschedx.changes.detection.detectors import table
+from kschedx.changes.detection.new_pods.facts import NewPods
+from kschedx.changes.detection.result import ChangeResult
 from kschedx.model.api.workloads.named_pods import NamedPods
 from kschedx.model.snapshot.kinds import POD_OWNERS
 from kschedx.replay.schedulers.kube.profile import PLUGINS as PROFILE_PLUGINS
@@ -294,12 +296,38 @@ def test_no_detector_can_ask_which_command_was_run() -> None:
         "Failure",
         "SimulatedFailure",
     }
+    # These modules hold the facts about new pods, or read them on behalf of a detector.
+    readers = ("new_pods/facts", "new_pods/pending", "endpoints", "obstacles", "unseen_places")
 
     assert [
         f"{place(path)}: {name}"
-        for path in modules(DETECTORS)
+        for path in (*modules(DETECTORS), *(DETECTORS.parent / f"{name}.py" for name in readers))
         for _, name in outline(path).imports
         if name in scenarios
+    ] == []
+
+
+def test_a_change_result_has_no_finished_reports_on_new_pods() -> None:
+    fields = ChangeResult.__annotations__
+    former = {"manifest_doubts", "obstacles", "preemptions", "already_failing"}
+    with_words = re.compile(r"\b(Risk|RiskOrigin|Obstacle|Doubt|Issue)\b")
+
+    assert former.isdisjoint([*fields, *dir(ChangeResult)])
+    # Only the writes, and the parts that are assessed as changes of their own, come with words.
+    assert {name for name, kind in fields.items() if with_words.search(kind)} == {
+        "refusals",
+        "write_doubts",
+        "issues_of_parts",
+    }
+    assert not any(map(with_words.search, NewPods.__annotations__.values()))
+
+
+def test_no_code_takes_the_presence_of_a_fact_for_the_kind_of_change() -> None:
+    fields = "|".join(ChangeResult.__annotations__.keys() - {"drain"})
+    test_for_none = re.compile(rf"\b(change|result)\.({fields}) is (not )?None")
+
+    assert [
+        place(path) for path in modules(DETECTORS.parent) if test_for_none.search(path.read_text())
     ] == []
 
 

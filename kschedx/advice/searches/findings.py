@@ -41,9 +41,9 @@ from kschedx.changes.detection.facts import (
     JobNotAdmitted,
     MissingKey,
     PodsNotCreated,
+    PodsWithoutNode,
     WrongNodeName,
 )
-from kschedx.changes.detection.new_pods.pending import PodsWithoutNode
 from kschedx.changes.detection.result import AssessmentOptions
 from kschedx.changes.detection.single_rollout import AssessedRollout
 from kschedx.changes.scenarios.rollout.analysis import RolloutAnalysis
@@ -89,7 +89,7 @@ def _search_for_harm(facts: HarmByApply, _: OriginCache) -> FixSearch | None:
 
 def _search_for_pending_pods(facts: PodsWithoutNode, cache: OriginCache) -> FixSearch:
     """Return the search for new pods that get no node."""
-    target = facts.pending.target
+    target = facts.target
     # `uncreated_pod_count` counts the workload's pods that do not exist yet, and will need a node
     # too.
     if facts.uncreated_pod_count > MAX_PODS_IN_CLUSTER:  # no number of nodes would help

@@ -38,7 +38,7 @@ from kschedx.base.words import format_count, inflect, join_few_names
 from kschedx.base.work import Allowance, SearchKind
 from kschedx.changes.deploy.manifests.simulated import SimulatedApply
 from kschedx.changes.deploy.target import Target
-from kschedx.changes.detection.new_pods.pending import PodsWithoutNode
+from kschedx.changes.detection.facts import PodsWithoutNode
 from kschedx.diagnosis.investigation import Investigation
 from kschedx.model.api.meta import OwnerReference
 from kschedx.model.api.pod import Pod
@@ -64,11 +64,11 @@ class NewPodSearch(FixSearch):
 
     @property
     def _target(self) -> Target:
-        return self.finding.pending.target
+        return self.finding.target
 
     @cached_property
     def problem(self) -> Problem:
-        pod = self.finding.pending.first_pod
+        pod = self.finding.first_pod
         stored = _workload_in_cluster(self._target, self.finding.applied)
         return Problem(
             cluster=pod.evidence.cluster,
@@ -84,12 +84,12 @@ class NewPodSearch(FixSearch):
 
     @cached_property
     def _scope(self) -> FixScope:
-        evidence = self.finding.pending.first_pod.evidence
+        evidence = self.finding.first_pod.evidence
         scope = scope_for(evidence.pod, evidence.cluster, is_new_pod=True)
         return scope_for_target(scope, self._target, self.finding.applied)
 
     def propose(self, review: Review) -> list[Fix]:
-        scheduler = self.finding.pending.first_pod.scheduler
+        scheduler = self.finding.first_pod.scheduler
         search = NewPodRemedySearch(review, scheduler, self.outcomes)
         search.more_pods = self.finding.uncreated_pod_count
         context = _ForNewPod(self._scope)
@@ -149,7 +149,7 @@ class NewPodSearch(FixSearch):
         """Return another workload's name, and the delivered part of a fix that edits it."""
         applied = self.finding.applied
         waiting = next(live.pod for live in applied.pods(target) if not live.node)
-        cluster = self.finding.pending.first_pod.evidence.cluster
+        cluster = self.finding.first_pod.evidence.cluster
         scope = scope_for_target(scope_for(waiting, cluster, is_new_pod=True), target, applied)
         context = _ForNewPod(scope)
         name = top_workload(scope.pod, scope.cluster.snapshot).name

@@ -57,13 +57,17 @@ def with_deferred_objects(result: ChangeResult, script: SimulatedScript) -> Chan
         plan = replace(plan, pruned=deleted_pods)
     options = replace(result.options, before=result.before)
     analysis = NewPodAnalysis(ManifestApply.of(plan, plane).simulate(), options)
-    issues = assess_workloads(analysis).issues
+    deferred = assess_workloads(analysis)
+    issues = deferred.issues
     failing = {origin_of(issue).object for issue in issues if issue.topic.prevents_scheduling}
     rolled_out = [target for target in plan.targets if target.difference == CHANGED]
     issues = (*issues, *_doubts_about_waits(deleted_pods, rolled_out))
     notes = plan.notes_on_limits(failing)
     refused_anyway = result.next_cron_job_runs.refused_anyway if result.next_cron_job_runs else ()
-    without_room = list(dict.fromkeys((*analysis.without_room_anyway, *refused_anyway)))
+    # Those that lack a node are named before those that lack quota.
+    placed = sorted(deferred.placed_pods, key=lambda pods: not pods.without_node)
+    had_no_room = (pods.name for pods in placed if pods.had_no_room)
+    without_room = list(dict.fromkeys((*had_no_room, *refused_anyway)))
     if without_room:
         names = join_few_names(list(map(str, without_room)))
         notes = (f"a run of {names} has no room now, with or without this change", *notes)

@@ -108,7 +108,8 @@ class Endpoints(Record, dict=True):
         """The workloads whose rollouts get stuck before their last old pod stops."""
         risks = [issue for issue in self.change.issues_of_parts if isinstance(issue, Risk)]
         stuck = {risk.workload for risk in risks if risk.code is RiskCode.STUCK and risk.is_certain}
-        stuck.update(origin.object for _, origin in self.change.obstacles)
+        stuck.update(self.change.stopped_workloads)
+        stuck.update(pods.name for pods in self.change.new_pods if pods.claim_conflicts)
         down = {risk.workload for risk in risks if risk.effect and risk.effect.has_outage}
         return frozenset(filter(None, stuck - down))
 

@@ -3,15 +3,12 @@
 A risk is harm that a change would do, and its message is only text. So the code that finds the risk
 attaches one of these `RiskFacts`. For example, `BudgetNeverAllows` holds the PodDisruptionBudget
 that blocks every drain. The code in `advice/` chooses a fix by the class of the facts.
-
-In several classes, `applied` is the simulated deployment of the manifests, and `target` is the
-workload in it that has the risk.
 """
 
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import TYPE_CHECKING, Literal
+from typing import TYPE_CHECKING, Literal, cast
 
 from kschedx.changes.verdicts.origin import RiskFacts
 from kschedx.changes.verdicts.risk import Risk
@@ -24,10 +21,13 @@ from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.cluster.workloads.ownership import Owner
 from kschedx.model.ecosystem.deploy_tools import DeployTool
 from kschedx.replay.simulate.live_pod import LivePod
+from kschedx.replay.simulate.rollout import Rollout
+from kschedx.replay.simulate.scenario import Simulated
 
 if TYPE_CHECKING:
     from kschedx.changes.deploy.manifests.simulated import SimulatedApply
     from kschedx.changes.deploy.target import Target
+    from kschedx.changes.detection.new_pods.diagnosed_pod import DiagnosedPod
     from kschedx.diagnosis.kueue.diagnosis import AdmissionDiagnosis
     from kschedx.diagnosis.kueue.evidence import AdmissionEvidence
 
@@ -41,29 +41,54 @@ its release. "pruned": `kubectl apply --prune` selects it.
 """
 
 
-class HarmByApply(RiskFacts):
+class FactsOfApply(RiskFacts):
+    """The facts of a risk that shows when new pods are placed all at once."""
+
+    run: Simulated
+
+    @property
+    def applied(self) -> SimulatedApply:
+        """The `run`, which the search for fixes changes and repeats."""
+        return cast("SimulatedApply", self.run)
+
+
+class HarmByApply(FactsOfApply):
     """Applying the manifests harms workloads, for example by preempting their pods."""
 
-    applied: SimulatedApply
     risks: Sequence[Risk]
     """The risks of the harmed workloads, the worst first."""
     changed: Sequence[Owner]
     """The workloads whose change causes the harm."""
 
 
-class WrongNodeName(RiskFacts):
+class WrongNodeName(FactsOfApply):
     """A new pod cannot start on the node that its `nodeName` names."""
 
-    applied: SimulatedApply
     target: Target
     live: LivePod
 
 
-class PodsNotCreated(RiskFacts):
+class PodsNotCreated(FactsOfApply):
     """A workload whose pods the API server refuses."""
 
-    applied: SimulatedApply
     target: Target
+
+
+class PodsWithoutNode(FactsOfApply):
+    """New pods that the scheduler rejects."""
+
+    target: Target
+    first_pod: DiagnosedPod
+    uncreated_pod_count: int
+    """The number of the workload's pods that do not exist yet, and will need a node too."""
+    with_same_diagnosis: Sequence[Target] = ()
+    """The other written workloads whose pods the scheduler rejects with the same diagnosis."""
+
+
+class QuotaStopsRollout(RiskFacts):
+    """The next rollout of a workload, which a changed quota stops."""
+
+    rollout: Rollout
 
 
 class JobNotAdmitted(RiskFacts):

@@ -2,29 +2,29 @@
 
 A repository can change hundreds of workloads, so this is faster than the simulation of a script.
 All objects are written at once, in one order of events. Each rollout is then proved harmless, or
-else simulated on its own. This module only gathers what the analyses in `new_pods/` and `refusals/`
-find into one `ChangeResult`, from which the risks and the verdict follow.
+else simulated on its own. This module only gathers the facts into one `ChangeResult`, in which the
+detectors find the risks as for any other change.
 """
 
 from collections.abc import Sequence
 
 from kschedx.base.record import replace
-from kschedx.changes.deploy.target import CHANGED
 from kschedx.changes.deploy.writes import put_node_action
 from kschedx.changes.detection.detectors.table import find_issues
-from kschedx.changes.detection.new_pods.already_failing import find_already_failing
 from kschedx.changes.detection.new_pods.analysis import NewPodAnalysis
 from kschedx.changes.detection.new_pods.hooks import hook_issues
 from kschedx.changes.detection.new_pods.phases import assess_new_pods
-from kschedx.changes.detection.new_pods.preemption import preempting_rollouts
-from kschedx.changes.detection.new_pods.rollouts import refused_rollout_risks, unusual_start_risks
-from kschedx.changes.detection.new_pods.shared_volumes import shared_volume_obstacles
+from kschedx.changes.detection.new_pods.rollouts import (
+    preempting_rollouts,
+    refused_rollout_risks,
+    unusual_start_risks,
+)
 from kschedx.changes.detection.new_pods.taken_room import taken_room_risks
-from kschedx.changes.detection.new_pods.unknowns import doubts_about_writes, undefined_config_maps
-from kschedx.changes.detection.new_pods.waves import wave_obstacles
+from kschedx.changes.detection.new_pods.waves import wave_risks
 from kschedx.changes.detection.orders import simulate_orders
 from kschedx.changes.detection.refusals.origins import possible_refusals, refusals_in
 from kschedx.changes.detection.result import AssessmentOptions, ChangeResult
+from kschedx.changes.detection.write_doubts import doubts_about_writes, undefined_config_maps
 from kschedx.changes.scenarios.drain.maintenance import SettleNewPods
 from kschedx.changes.verdicts.risk import Issue
 from kschedx.model.api.node import Node
@@ -48,20 +48,21 @@ def assess_manifests(analysis: NewPodAnalysis) -> ChangeResult:
         pruned_by=plan.pruned_by,
         deleted_by_old_owner=frozenset(deleted_first),
     )
-    doubts = (*(result.manifest_doubts or ()), *possible_refusals(plan), *doubts_about_writes(plan))
+    doubts = (*possible_refusals(plan), *doubts_about_writes(plan), *undefined_config_maps(applied))
     return replace(
         result,
         options=options,
         has_unread_input=bool(plan.unchecked.unrendered or plan.unchecked.skipped),
         knows_earlier_state=plan.base is not None or not plan.before.is_invented,
-        refusals=(*result.refusals, *refusals_in(plan)),
-        obstacles=(*result.obstacles, *shared_volume_obstacles(applied), *wave_obstacles(plan)),
-        already_failing=tuple(find_already_failing(analysis))
-        if options.reports_existing_problems
-        else (),
-        manifest_doubts=(*doubts, *undefined_config_maps(applied)),
+        refusals=tuple(refusals_in(plan)),
+        write_doubts=doubts,
         may_roll_out=[applied.targets_by_name[name].item for name in plan.seem_unchanged],
-        issues_of_parts=(*result.issues_of_parts, *hook_issues(analysis), *_node_issues(analysis)),
+        issues_of_parts=(
+            *wave_risks(plan),
+            *result.issues_of_parts,
+            *hook_issues(analysis),
+            *_node_issues(analysis),
+        ),
     )
 
 
@@ -70,29 +71,29 @@ def assess_workloads(analysis: NewPodAnalysis) -> ChangeResult:
     applied = analysis.applied
     result = assess_new_pods(analysis)
     issues = [issue for rollout in analysis.rollouts for issue in rollout.issues()]
-    issues += preempting_rollouts(analysis)
+    issues += preempting_rollouts(analysis.rollouts, applied.world)
     issues += taken_room_risks(analysis)
-    issues += refused_rollout_risks(applied, result.obstacles)
+    issues += refused_rollout_risks(applied, result)
     issues += unusual_start_risks(applied)
     # Some custom resources, such as Argo Workflows, start their pods in stages.
     if any(change.stages for change in applied.plan.resource_changes):
         from kschedx.changes.detection.new_pods.stages import stage_issues
 
         issues += stage_issues(analysis)
-    changed = (target.shown_name for target in applied.targets if target.difference == CHANGED)
     autoscaled = [
         target for target in applied.targets if target.scaling and not target.refused_fields
     ]
     without_new_pods = (target.owner for target in applied.plan.targets_without_new_pods)
     return replace(
         result,
-        options=replace(analysis.options, before=applied.before, autoscaled=autoscaled),
+        options=replace(
+            analysis.options, before=applied.before, autoscaled=autoscaled, splits_obstacles=True
+        ),
         effects=applied.effects,
         targets=applied.targets,
         unfinished_workloads=[
             owner for owner in without_new_pods if why_workload_failed(applied.world, owner)
         ],
-        rollouts_to_come={name: name in applied.proved_rollouts for name in changed},
         rolled_out=lambda: applied.with_rollouts.world,
         issues_of_parts=issues,
     )

@@ -79,17 +79,17 @@ def with_obstacles(issues: Sequence[Issue], result: ChangeResult) -> list[Issue]
             risks_by_workload.setdefault(issue.workload, []).append(issue)
 
     listed = list(issues)
+    splits = result.options.splits_obstacles
     for name, risks in list(risks_by_workload.items())[:_MAX_WORKLOADS]:
         # Manifests are tested for each stage apart, so one workload may have several risks.
         risk = min(risks, key=lambda each: (each.sort_key[:3], _rank_of_stage(each)))
         obstacles = _PlannedPods(name, risk, result).obstacles()
         if not obstacles:
             continue
-        are_findings = result.manifest_doubts is not None
         position = min(listed.index(each) for each in risks)
         listed.remove(risk)
-        listed.insert(position, _listing(risk, obstacles, with_later_rows=not are_findings))
-        if are_findings:
+        listed.insert(position, _listing(risk, obstacles, with_later_rows=not splits))
+        if splits:
             reported = {_STAGE_BY_TOPIC.get(each.topic) for each in risks if each is not risk}
             further = (
                 each

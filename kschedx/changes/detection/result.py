@@ -16,7 +16,8 @@ from functools import cached_property
 from typing import TYPE_CHECKING
 
 from kschedx.base.record import Record, field, replace
-from kschedx.changes.deploy.target import SAME, Target
+from kschedx.changes.deploy.target import CHANGED, SAME, Target
+from kschedx.changes.detection.new_pods.facts import Course, NewPods
 from kschedx.changes.detection.next_restart import NextRestarts
 from kschedx.changes.detection.next_runs import NextRuns
 from kschedx.changes.detection.on_delete import OnDeleteReplacements
@@ -26,7 +27,6 @@ from kschedx.changes.scenarios.rollout.report import RolloutRun, Search
 from kschedx.changes.scenarios.summary import Summary
 from kschedx.changes.verdicts.assessment import Assessment
 from kschedx.changes.verdicts.assumption import Assumption
-from kschedx.changes.verdicts.origin import RiskOrigin
 from kschedx.changes.verdicts.risk import DRAIN, Doubt, Issue, Obstacle, Risk, Verdict
 from kschedx.model.api.meta import Object
 from kschedx.model.cluster.startup.start_obstacles import StartObstacle
@@ -43,7 +43,10 @@ from kschedx.replay.simulate.world import World
 
 if TYPE_CHECKING:
     from kschedx.changes.deploy.command_results import CommandResult
+    from kschedx.changes.deploy.operated.resource_change import ResourceChange
     from kschedx.changes.detection.audit.scope import AuditScope
+    from kschedx.changes.detection.new_pods.kueue_jobs import KueueJobs
+    from kschedx.changes.detection.new_pods.volcano_jobs import VolcanoJobOutcome
     from kschedx.changes.scenarios.drain.analysis import DrainAnalysis
     from kschedx.changes.scenarios.rollout.analysis import RolloutAnalysis
 
@@ -86,6 +89,8 @@ class AssessmentOptions(Record):
     """Whether to test the rollouts that manifests may start although they seem unchanged."""
     lists_obstacles: bool = False
     """Whether to find all that stops a stuck workload's pods. A test of a fix needs the first."""
+    splits_obstacles: bool = False
+    """Whether each later obstacle is a risk with fields of its own, and not a row of the first."""
     tests_node_loss: bool = False
     """Whether to test if the written workloads could lose any one node."""
     audit: AuditScope | None = None
@@ -127,27 +132,24 @@ class ChangeResult(Record, dict=True):
     may_roll_out: Sequence[Object] = ()
     """The workloads that get no new pods, unless a field changes that the input lacks."""
 
-    # The following fields are for manifests, which are written all at once and analysed in
-    # `new_pods/` and `refusals/`. The same analysis covers a script's CronJobs and the like.
+    # The following fields are about writes that the runs do not carry out step by step, such as
+    # those of manifests, or a script's CronJobs.
+    pods_outside_runs: Sequence[NewPods] = ()
+    """The part of `new_pods` that is placed at once, rolled out alone, or not simulated."""
+    resource_changes: Sequence[ResourceChange] = ()
+    """The written custom resources of operators."""
+    unknown_field_clauses: Sequence[tuple[ObjectName, str]] = ()
+    """The custom resources that have or lose fields unknown to kschedx, each with a clause."""
+    kueue: KueueJobs | None = None
+    """Kueue's decisions about the written workloads; None if it is not involved."""
+    volcano_jobs: Sequence[VolcanoJobOutcome] = ()
+    """Volcano's decision about each new Volcano job."""
     refusals: Sequence[Obstacle] = ()
-    """The manifests that are refused, each with the reason."""
-    obstacles: Sequence[Obstacle] = ()
-    """What keeps new pods from being created, placed or started."""
-    preemptions: Sequence[RiskOrigin] = ()
-    """The workloads whose new pods evict others."""
-    already_failing: Sequence[RiskOrigin] = ()
-    """The workloads of the manifests whose pods fail before the change."""
-    manifest_doubts: Sequence[Doubt] | None = None
-    """The doubts about each object of the manifests.
-
-    It is None for any other change, whose doubts are read from the simulation itself.
-    """
-    separate_placement_result: Result | None = None
-    """The simulation in which the new pods were placed, if that is not the worst run."""
-    rollouts_to_come: Mapping[ObjectName, bool] = field(default_factory=dict)
-    """The workloads whose rollouts are not in the runs, and whether each is proved to complete."""
+    """The writes that are refused, each with the reason. A command has its own."""
+    write_doubts: Sequence[Doubt] = ()
+    """The writes that may be refused, or whose effect is not simulated. A command has its own."""
     rolled_out: Callable[[], World] | None = None
-    """A function that simulates those rollouts, and returns the cluster after them."""
+    """A function that simulates the `rollouts_to_come`, and returns the cluster after them."""
     issues_of_parts: Sequence[Issue] = ()
     """The risks and doubts of the parts that are simulated on their own, such as hooks."""
     rolled_out_later: Collection[Owner] = ()
@@ -189,7 +191,30 @@ class ChangeResult(Record, dict=True):
     @property
     def placement_result(self) -> Result:
         """The simulation that shows on which nodes the new pods are placed."""
-        return self.separate_placement_result or self.worst_run.result
+        return (self.new_pods[0].run if self.new_pods else self.worst_run).result
+
+    @cached_property
+    def new_pods(self) -> Sequence[NewPods]:
+        """The pods of each written workload, with what stops them and how they are simulated."""
+        outside = {pods.name for pods in self.pods_outside_runs}
+        rollouts = {rollout.worst_run.owner: rollout for rollout in self.rollouts}
+        in_runs = (
+            NewPods(target, Course.IN_RUNS, self.worst_run, self.before, rollouts.get(target.owner))
+            for target in self.targets
+            if target.shown_name not in outside
+        )
+        return [*self.pods_outside_runs, *in_runs]
+
+    @cached_property
+    def placed_pods(self) -> Sequence[NewPods]:
+        """The new pods that are created at once, and not in a rollout."""
+        return [pods for pods in self.new_pods if pods.course is Course.PLACED]
+
+    @cached_property
+    def rollouts_to_come(self) -> Mapping[ObjectName, bool]:
+        """The workloads whose rollouts are not in the runs, and whether each is proved to end."""
+        changed = (pods for pods in self.pods_outside_runs if pods.target.difference == CHANGED)
+        return {pods.name: pods.course is Course.PROVED for pods in changed}
 
     @property
     def control_plane(self) -> ControlPlane:
@@ -236,9 +261,10 @@ class ChangeResult(Record, dict=True):
     @cached_property
     def doubted_starts(self) -> Sequence[tuple[ObjectName, StartObstacle]]:
         """The workloads whose pods start in the simulation, but may not in the real cluster."""
-        # For manifests, these doubts are among the `manifest_doubts`.
-        doubts = self.world.starts.doubts if self.manifest_doubts is None else {}
-        return [(ObjectName(*owner), obstacle) for owner, obstacle in doubts.items()]
+        # The detector `unchecked_pods` has those of the pods outside the runs.
+        outside = {pods.target.owner for pods in self.pods_outside_runs}
+        doubts = self.world.starts.doubts.items()
+        return [(ObjectName(*owner), doubt) for owner, doubt in doubts if owner not in outside]
 
     @cached_property
     def drain_summary(self) -> DrainSummary:
@@ -271,10 +297,8 @@ class ChangeResult(Record, dict=True):
             return None
         # Leave out the workloads that get new pods, because the start of those is tested anyway.
         with_new_pods = set(self.on_delete_replacements.owners)
-        if self.manifest_doubts is not None:  # the change consists of manifests
-            with_new_pods.update(
-                target.owner for target in self.targets if target.difference != SAME
-            )
+        outside = (pods.target for pods in self.pods_outside_runs)
+        with_new_pods.update(target.owner for target in outside if target.difference != SAME)
         return NextRestarts(
             self.world, self.control_plane, self.before, with_new_pods, self.options.audit
         )
@@ -282,9 +306,9 @@ class ChangeResult(Record, dict=True):
     @cached_property
     def on_delete_replacements(self) -> OnDeleteReplacements:
         """The test of the pods that get a new template only when somebody deletes them."""
-        # For manifests, each rollout is simulated on its own, and that includes these deletions.
-        is_simulated_here = self.looks_ahead and self.manifest_doubts is None
-        return OnDeleteReplacements(self.worst_run, self.targets if is_simulated_here else ())
+        # A rollout that is simulated alone includes these deletions.
+        in_runs = [pods.target for pods in self.new_pods if pods.course is Course.IN_RUNS]
+        return OnDeleteReplacements(self.worst_run, in_runs if self.looks_ahead else ())
 
     @cached_property
     def next_cron_job_runs(self) -> NextRuns | None:
@@ -302,6 +326,15 @@ class ChangeResult(Record, dict=True):
         )
 
     @cached_property
+    def stopped_workloads(self) -> Collection[ObjectName]:
+        """The workloads outside the runs that are stored, but certainly lack some of their pods."""
+        names = {pods.name for pods in self.new_pods if pods.is_stopped}
+        names.update(job.name for job in self.volcano_jobs if job.waits)
+        if kueue := self.kueue:
+            names.update(origin.object for origin in (*kueue.without_nodes, *kueue.never_admitted))
+        return names
+
+    @cached_property
     def workloads_lacking_pods(self) -> Collection[ObjectName]:
         """The workloads that do not get their pods, now or after a restart."""
         unfinished = (
@@ -311,10 +344,12 @@ class ChangeResult(Record, dict=True):
         owners = (*unfinished, *failing_restarts, *self.on_delete_replacements.newly_failing)
         names = {ObjectName(*owner) for owner in owners}
         names.update(name for name, obstacle in self.start_obstacles if obstacle.is_certain)
-        in_parts = ((issue.topic, issue.origin) for issue in self.issues_of_parts)
-        for topic, origin in (*self.refusals, *self.obstacles, *in_parts):
-            if origin and (topic.prevents_scheduling or topic.prevents_container_start):
-                names.add(origin.object)
+        names.update(self.stopped_workloads)
+        names.update(pods.name for pods in self.new_pods if pods.is_refused)
+        for issue in self.issues_of_parts:
+            topic = issue.topic
+            if issue.origin and (topic.prevents_scheduling or topic.prevents_container_start):
+                names.add(issue.origin.object)
         return names
 
     @property

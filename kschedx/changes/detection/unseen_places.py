@@ -10,7 +10,6 @@ from typing import Final, cast
 
 from kschedx.base.record import replace
 from kschedx.base.words import join_all
-from kschedx.changes.deploy.manifests.simulated import SimulatedApply
 from kschedx.changes.deploy.target import SAME, Target
 from kschedx.changes.detection.more_places import needs_of_more_pods
 from kschedx.changes.detection.new_needs import (
@@ -110,10 +109,8 @@ def _targets_with_new_pods(change: ChangeResult) -> list[Target]:
                 items.setdefault(Owner.of(pod), pod)
             elif (workload := world.store.workloads.get(event.workload)) is not None:
                 items.setdefault(Owner.of(workload), workload)
-    # The manifests' workloads are written under other names, as a CronJob is for its next Job.
-    run = change.worst_run
-    if isinstance(run, SimulatedApply):
-        written = {target.owner: target for target in run.targets} | written
+    # A workload may be written under another name, as a CronJob is for its next Job.
+    written = {pods.target.owner: pods.target for pods in change.new_pods}
     for owner, item in items.items():
         target = written.get(owner) or Target.of(item, world.initial.store.workloads.get(owner))
         if target.stored_cron_job is None:

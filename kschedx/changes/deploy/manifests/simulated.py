@@ -71,11 +71,9 @@ from kschedx.replay.simulate.change import (
 from kschedx.replay.simulate.conditions import Conditions
 from kschedx.replay.simulate.control_plane import ControlPlane
 from kschedx.replay.simulate.effect import Effect
-from kschedx.replay.simulate.end_state import read_outcome
 from kschedx.replay.simulate.live_pod import LivePod
 from kschedx.replay.simulate.orders import Choices
 from kschedx.replay.simulate.run import Result, run
-from kschedx.replay.simulate.sampling import sample_effects
 from kschedx.replay.simulate.scenario import Scenario
 from kschedx.replay.simulate.world import World
 
@@ -180,7 +178,7 @@ class SimulatedApply(Record, dict=True):
     def effects(self) -> tuple[Effect, ...]:
         """How many pods stay Ready in the workloads that change without getting new pods.
 
-        A scale-down is such a change. For what new pods do to other workloads, see `effects_of`.
+        A scale-down is such a change. What new pods do to other workloads is left out.
         """
         owners = {target.owner for target in self.plan.targets_without_new_pods}
         reader = replace(self.result.effect_reader, target_workloads=owners)
@@ -191,16 +189,6 @@ class SimulatedApply(Record, dict=True):
     @property
     def succeeds(self) -> bool:
         return self.all_run(self.new_or_scaled_targets)
-
-    def effects_of(self, owner: Owner) -> tuple[Effect, ...]:
-        """Return what one workload's pods do to other workloads, over several orders of events."""
-
-        def effects_in_order(choices: Choices) -> tuple[Effect, ...] | None:
-            world = self.scenario.simulate(choices).world
-            return read_outcome(world, owner).effects if world.settled else None
-
-        first_effects = read_outcome(self.world, owner).effects
-        return sample_effects([first_effects], effects_in_order, self.result).effects
 
     @property
     def plan(self) -> ApplyPlan:

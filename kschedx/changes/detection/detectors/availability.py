@@ -24,9 +24,7 @@ from kschedx.changes.scenarios.missing_pods import (
     why_pods_are_missing,
     why_undecided,
 )
-from kschedx.changes.verdicts.assessment import Assessment
-from kschedx.changes.verdicts.origin import RiskOrigin
-from kschedx.changes.verdicts.risk import ChangeOutcome, Risk, RiskCode, RiskTopic, certainty_verb
+from kschedx.changes.verdicts.risk import ChangeOutcome, Risk, RiskCode, certainty_verb
 from kschedx.changes.verdicts.risk_subject import Aspect, RiskSubject
 from kschedx.input.redact.pseudonyms import split_image
 from kschedx.model.api.core import Namespace
@@ -91,9 +89,6 @@ def detect(change: ChangeResult) -> Iterator[Risk]:
         )
     yield from _webhook_risks(world)
     yield from _deletions_without_effect(change)
-    for origin in change.preemptions:
-        victim_risks = risks_of_victims(change.placement_result.world, origin.effects)
-        yield from caused_by_preemption(origin, victim_risks)
 
 
 def _effects_to_judge(change: ChangeResult) -> Iterator[Effect]:
@@ -196,22 +191,6 @@ def _deleted_objects(change: ChangeResult) -> Iterator[tuple[ObjectName, Object,
         if isinstance(old, Namespace):
             for _, item in sorted(change.before.in_namespace(CronJob, old.name).items()):
                 yield ObjectName.of(item), item, write
-
-
-def risks_of_victims(world: World, effects: Iterable[Effect]) -> Sequence[Risk]:
-    """Return the risks of the workloads that new pods preempt, the worst first."""
-    victim_effects = (effect for effect in effects if effect.is_bystander)
-    return Assessment.of(workload_risks(world, victim_effects)).risks
-
-
-def caused_by_preemption(origin: RiskOrigin, risks: Sequence[Risk]) -> list[Risk]:
-    """Return the victims' `risks`, with the preempting workload `origin` as their cause.
-
-    Victims that are new pods themselves have no risks. Then one risk for the preemption is
-    returned.
-    """
-    victim_risks = [risk.with_topic_and_origin(RiskTopic.PREEMPTS, origin) for risk in risks]
-    return victim_risks or [Risk.of(RiskCode.PREEMPTION, RiskTopic.PREEMPTS, origin)]
 
 
 def workload_risks(world: World, effects: Iterable[Effect]) -> Iterator[Risk]:

@@ -51,11 +51,10 @@ def detect(change: ChangeResult) -> Iterator[Doubt]:
     # The order matters, because an answer shows the details of the first doubt only.
     drain_and_rollout_doubts = _drain_and_rollout_doubts(change)
     yield from drain_and_rollout_doubts
+    yield from change.write_doubts
     yield from _command_doubts(change)
     yield from _start_doubts(change.doubted_starts, is_about_outcome=True)
-    if change.manifest_doubts is not None:  # an apply of manifests has its doubts for each object
-        yield from change.manifest_doubts
-    elif not drain_and_rollout_doubts:
+    if not drain_and_rollout_doubts:
         yield from _simulation_doubts(change)
     yield from _effect_doubts(change)
     yield from _missing_pod_doubts(change)
@@ -191,14 +190,17 @@ def _start_doubts(
 def _simulation_doubts(change: ChangeResult) -> Iterator[Doubt]:
     """Yield a doubt if the simulation did not end, left a pod undecided, or lacked some pods."""
     world = change.world
-    # A rollout or a drain has a summary, and reports its own doubts.
     has_changed = world.snapshot is not world.initial.snapshot or bool(world.target_workloads)
-    is_other_change = has_changed and not change.summaries
+    # A rollout or a drain has a summary, and reports its own doubts. Those about the pods outside
+    # the runs come from the detector `unchecked_pods`.
+    is_other_change = has_changed and not (change.summaries or change.pods_outside_runs)
     if not world.settled:
-        yield ENDLESS_SUMMARY.as_doubt
+        if not change.placed_pods:
+            yield ENDLESS_SUMMARY.as_doubt
     # `not_checked` has the pods for which the simulation could not decide.
     elif world.not_checked:
-        yield undecided_summary(world).as_doubt
+        if not any(pods.is_undecided for pods in change.pods_outside_runs):
+            yield undecided_summary(world).as_doubt
     elif is_other_change and (message := describe_unseen_pods(world.snapshot)):
         yield unseen_pods_doubt(message)
 

@@ -145,11 +145,12 @@ def _refused_next_pods(change: ChangeResult) -> Iterator[Risk]:
     """
     plane = change.control_plane
     admission = Admission(change.world.snapshot, plane.server)
-    already_reported = {
-        origin.object
-        for topic, origin in (*change.refusals, *change.obstacles)
-        if topic is RiskTopic.POD_REFUSED
-    }
+    already_reported = {pods.name for pods in change.new_pods if pods.is_refused}
+    already_reported.update(
+        issue.origin.object
+        for issue in change.issues_of_parts
+        if issue.origin and issue.topic is RiskTopic.POD_REFUSED
+    )
     for target in change.targets:
         name = target.shown_name
         is_running = target.difference == SAME and target.pods_in(change.world)

@@ -11,6 +11,7 @@ from typing import Final
 
 from kschedx.base.record import replace
 from kschedx.changes.deploy.target import SAME, Target
+from kschedx.changes.detection.facts import QuotaStopsRollout
 from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.detection.single_rollout import (
     AssessedRollout,
@@ -165,9 +166,8 @@ def _check_next_rollout(
         yield Doubt.of(origin, is_about_outcome=False)
         return
 
-    # Only an apply of manifests keeps the rollout below for the search for fixes. In any other
-    # change, the next rollout is a risk of the simulation itself.
-    is_apply = change.separate_placement_result is not None
+    # Nothing else shows the rollback of a workload that the runs do not follow.
+    is_outside_runs = any(pods.name == name for pods in change.pods_outside_runs)
     # Repeat the rollout without other workloads, to see whether they are the cause.
     isolated = None
     if change.options.max_explained_losses:  # off while a fix is tested, which needs no cause
@@ -175,7 +175,7 @@ def _check_next_rollout(
             change.control_plane, _without_other_workloads(start, target.owner), versions
         )
         isolated = assess_alone(
-            rollout, change.detect, undo=is_apply and change.options.simulates_rollback
+            rollout, change.detect, undo=is_outside_runs and change.options.simulates_rollback
         )
     if isolated and isolated.worst_rollout.outcome is ChangeOutcome.STUCK and not was_stuck:
         topic = RiskTopic.NEVER_ROLLS
@@ -187,7 +187,7 @@ def _check_next_rollout(
         outlook = "A rollout would get stuck even without the other workloads."
         origin = replace(
             _build_origin(name, headline, _summarize_rollout(isolated), outlook),
-            facts=AssessedRollout(isolated) if is_apply else None,
+            facts=AssessedRollout(isolated),
             suspect_fields=suspected_fields(isolated.worst_rollout, item),
             states_assumptions=True,
         )
@@ -275,14 +275,11 @@ def _check_against_quotas(change: ChangeResult, target: Target) -> Iterator[Risk
         refusal_reason(refusal),
         (*refusal_rows(refusal), *([_SURGE_ROW] if is_for_surge else [])),
         "Its pods keep running.",
+        facts=QuotaStopsRollout(rollout),
         suspect_fields=(SuspectField(("spec", "hard", refusal.resource), object=quota),),
         about=NEXT_ROLLOUT,
         refusal=refusal,
     )
-    is_apply = change.separate_placement_result is not None
-    # The facts serve the search for fixes. `max_explained_losses` is 0 while a fix is tested.
-    if is_apply and change.options.max_explained_losses:
-        origin = replace(origin, facts=AssessedRollout(assess_alone(rollout, change.detect)))
     yield Risk.of(RiskCode.NO_ROLLOUT, RiskTopic.MAY_STOP, origin)
 
 

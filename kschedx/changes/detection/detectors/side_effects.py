@@ -44,8 +44,6 @@ def detect(change: ChangeResult) -> Iterator[Risk]:
         change.options.reports_existing_problems
     ):  # `check` also reports problems that are older than the change
         yield from _fields_without_effect(change)
-    for origin in change.already_failing:
-        yield Risk.of(RiskCode.SIDE_EFFECT, RiskTopic.ALREADY_FAILING, origin)
 
 
 def _rollout_side_effects(change: ChangeResult) -> Iterator[Risk]:

@@ -8,7 +8,6 @@ already, and this module turns them into risks.
 from collections.abc import Iterator
 
 from kschedx.base.record import replace
-from kschedx.changes.detection.detectors.policies import risk_of_refused_pods
 from kschedx.changes.detection.failed_starts import describe_start_obstacle, start_topic
 from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.scenarios.drain.kubectl import NEEDED_OPTION
@@ -16,7 +15,7 @@ from kschedx.changes.scenarios.missing_pods import (
     why_pods_are_missing,
     why_undecided,
 )
-from kschedx.changes.verdicts.origin import NEXT_ROLLOUT, RiskOrigin
+from kschedx.changes.verdicts.origin import RiskOrigin
 from kschedx.changes.verdicts.risk import (
     DRAIN,
     ChangeOutcome,
@@ -27,7 +26,6 @@ from kschedx.changes.verdicts.risk import (
 )
 from kschedx.changes.verdicts.risk_subject import Aspect, RiskSubject
 from kschedx.model.api.node import Node
-from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.cluster.workloads.ownership import Owner, is_one_per_node
 from kschedx.replay.simulate.effect import BARE_POD
@@ -35,7 +33,7 @@ from kschedx.replay.simulate.effect_reader import why_workload_failed
 
 
 def detect(change: ChangeResult) -> Iterator[Risk]:
-    """Yield what gets stuck in the simulation, and then the written objects that get no pods."""
+    """Yield what gets stuck in the simulation, and then the templates that cannot start."""
     risks = (
         *_stuck_drain(change),
         *_stuck_rollouts(change),
@@ -55,13 +53,6 @@ def detect(change: ChangeResult) -> Iterator[Risk]:
             yield Risk.of(
                 RiskCode.STUCK, start_topic(obstacle), describe_start_obstacle(name, obstacle)
             )
-    for topic, origin in change.obstacles:
-        code = RiskCode.NO_ROLLOUT if origin.about == NEXT_ROLLOUT else RiskCode.STUCK
-        yield Risk.of(code, topic, origin)
-    for write in change.writes:
-        # The simulation creates a Workload's pods itself, but not those of a kind such as CronJob.
-        if write.dry_run.pod_refusal and not isinstance(write.after.typed_object, Workload):
-            yield risk_of_refused_pods(write)
 
 
 def stuck_workload_risk(owner: Owner) -> Risk:
@@ -199,8 +190,8 @@ def risk_of_later_obstacle(topic: RiskTopic, origin: RiskOrigin) -> Risk:
     return Risk.of(RiskCode.STUCK, topic, origin)
 
 
-def risk_of_hook_order(topic: RiskTopic, origin: RiskOrigin) -> Risk:
-    """Return the risk that a deploy stops because of when a hook is created or deleted."""
+def risk_of_deploy_order(topic: RiskTopic, origin: RiskOrigin) -> Risk:
+    """Return the risk that a deploy stops because of the order of its hooks or sync waves."""
     return Risk.of(RiskCode.STUCK, topic, origin)
 
 

@@ -10,6 +10,7 @@ from typing import Final
 
 from kschedx.base.record import replace
 from kschedx.changes.detection.detectors import (
+    already_failing,
     assumed_gates,
     availability,
     blocks_drain,
@@ -23,14 +24,19 @@ from kschedx.changes.detection.detectors import (
     no_restart,
     no_rollout,
     node_loss,
+    not_created,
     policies,
     possible_rollouts,
+    preemption,
     refused,
     room,
+    shared_claims,
     side_effects,
     stuck,
     traffic,
+    unchecked_pods,
     undone,
+    unplaced,
     unread,
     waiting_faults,
 )
@@ -50,21 +56,27 @@ from kschedx.replay.simulate.scenario import Simulated
 
 DETECTORS: Final[Sequence[Detector]] = (
     refused.detect,  # kubectl, Helm or the API server refuses a step
-    stuck.detect,  # a rollout, a drain or a wait does not end, or new pods never run
+    stuck.detect,  # a rollout, a drain or a wait does not end, or a template cannot start
+    not_created.detect,  # the API server refuses new pods
+    unplaced.detect,  # new pods get no node, or cannot start on it
+    shared_claims.detect,  # pods on two nodes may need the same volume
     namespaces.detect,  # a namespace is deleted that no command names
     data_loss.detect,  # a claim or a volume is deleted
     availability.detect,  # a workload loses Ready pods, is preempted or is removed
+    preemption.detect,  # new pods evict others
     empty_claim.detect,  # a workload leaves the claim with its data
     no_restart.detect,  # a pod keeps running, but would not be replaced
     undone.detect,  # an autoscaler, an operator or a GitOps tool takes the change back
     held.detect,  # a rollout stops on purpose
     deadline.detect,  # a time limit is exceeded
+    unchecked_pods.detect,  # it is not known whether new pods run
     doubts.detect,  # something was not read, or is not simulated
     traffic.detect,  # a Service may lose its pods, or loses them for a time
     links.detect,  # a port, a name or a selector no longer agrees with another object
     no_rollout.detect,  # the next rollout would get stuck
     blocks_drain.detect,  # a disruption budget would block later drains
     side_effects.detect,  # something else happens that is probably not meant
+    already_failing.detect,  # a written workload fails with or without the change
     node_loss.detect,  # the pods of a lost node would fit nowhere else
     waiting_faults.detect,  # in an audit, the next restart, rollout or scale-up would fail
     possible_rollouts.detect,  # a field that the input lacks may start a harmful rollout

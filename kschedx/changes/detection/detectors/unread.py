@@ -21,6 +21,7 @@ from kschedx.changes.deploy.kind_roles import KindRole, role_of
 from kschedx.changes.deploy.target import CHANGED, NEW, SAME, SCALED, Target
 from kschedx.changes.detection.links.relevance import may_touch_links
 from kschedx.changes.detection.result import ChangeResult
+from kschedx.changes.detection.runs import rollouts_in
 from kschedx.changes.scenarios.missing_input import SAVE_ALL_PODS, how_to_save_rows, shown_kind
 from kschedx.changes.verdicts.origin import (
     ABOUT_LATER_ROOM,
@@ -190,9 +191,9 @@ def _rows_on_input(needs: Sequence[_Need], as_read: Snapshot) -> tuple[Row, ...]
     )
 
 
-def _changing_writes(change: ChangeResult) -> Iterator[Write]:
+def _changing_writes(writes: Iterable[Write]) -> Iterator[Write]:
     """Yield the accepted writes and deletions, except those that are known to change nothing."""
-    for write in change.writes:
+    for write in writes:
         if isinstance(write, Refused):
             continue
         if write.before.typed_object is None or write.has_relevant_change:
@@ -306,7 +307,7 @@ def _needs_of_replicas(change: ChangeResult) -> Iterator[_Need]:
 
 def _needs_of_written_objects(change: ChangeResult) -> Iterator[_Need]:
     """Yield the kinds that may refuse a write, or have the object that it replaces."""
-    for write in _changing_writes(change):
+    for write in _changing_writes(change.writes):
         name = write.name
         if isinstance(write, Deleted) or isinstance(write.after.typed_object, Workload):
             continue
@@ -348,7 +349,7 @@ def _may_redirect_service(write: Write) -> bool:
 
 def _needs_of_affected_workloads(change: ChangeResult) -> Iterator[_Need]:
     """Yield the kinds of the workloads that an autoscaler or a budget acts on."""
-    for write in _changing_writes(change):
+    for write in _changing_writes(change.writes):
         name = write.name
         if isinstance(write.after.typed_object, HorizontalPodAutoscaler):
             for kind in _kinds_of_missing_target(write.after.typed_object, change.world.snapshot):
@@ -361,15 +362,14 @@ def _needs_of_affected_workloads(change: ChangeResult) -> Iterator[_Need]:
                 yield _Need(name, kind, "a {kind} may block drains under {name}")
 
 
-def _needs_of_manifests(change: ChangeResult) -> Iterator[_Need]:
-    """Yield the pods and their ReplicaSets, whose absence only a script notices by itself."""
-    if change.manifest_doubts is None:
-        return
-    for write in _changing_writes(change):
-        new = write.after.typed_object
-        if (new or write.before.typed_object) and not isinstance(new, Workload):
-            yield _Need(write.name, Pod, "a {kind} may be harmed by the change of {name}")
-    for target in change.targets:
+def _needs_of_writes_outside_runs(change: ChangeResult) -> Iterator[_Need]:
+    """Yield the pods and their ReplicaSets, whose absence only a simulated step would notice."""
+    if not rollouts_in(change.worst_run):  # a rollout reports the pods that it lacks
+        for write in _changing_writes(change.options.writes):
+            new = write.after.typed_object
+            if (new or write.before.typed_object) and not isinstance(new, Workload):
+                yield _Need(write.name, Pod, "a {kind} may be harmed by the change of {name}")
+    for target in (pods.target for pods in change.pods_outside_runs):
         old = target.before
         if not (isinstance(old, Workload) and old.uses_replica_sets and old.replicas):
             continue
@@ -407,7 +407,7 @@ def _needs_of_deletions(change: ChangeResult) -> Iterator[_Need]:
         yield _Need(name, Pod, _GOES_ALONG)
         for kind in _kinds_of_missing_owners(pods, change.before):
             yield _Need(name, kind, _GOES_ALONG)
-    for write in _changing_writes(change):
+    for write in _changing_writes(change.writes):
         old = write.before.typed_object
         if write.after.typed_object is not None or orphans_dependents(write):
             continue
@@ -435,7 +435,7 @@ def _needs_of_later_runs(change: ChangeResult) -> Iterator[_Need]:
         return
     effect = "a {kind} may lose its next run by the change of {name}"
     rules = (LimitRange, Namespace, PriorityClass, ResourceQuota, RuntimeClass, ServiceAccount)
-    for write in _changing_writes(change):
+    for write in _changing_writes(change.writes):
         item = write.after.typed_object or write.before.typed_object
         is_created = write.before.typed_object is None
         is_new_class = is_created and not isinstance(item, LimitRange | ResourceQuota)
@@ -454,7 +454,7 @@ _NEEDS: Final = (
     _needs_of_replicas,
     _needs_of_written_objects,
     _needs_of_affected_workloads,
-    _needs_of_manifests,
+    _needs_of_writes_outside_runs,
     _needs_of_deletions,
     _needs_of_later_runs,
 )

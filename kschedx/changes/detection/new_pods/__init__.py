@@ -1,6 +1,5 @@
-"""Analyses of the new pods that an apply of manifests creates, as in `kschedx check`.
+"""The facts about the new pods of a change, and the parts of manifests that are assessed apart.
 
-Each module answers one question, such as whether the pods are created, get a node, or evict others.
-Start with `phases.py`, which collects the answers for the detectors, and `analysis.py`, which holds
-the results that the modules share.
+Start with `facts.py`, which the detectors read. `analysis.py` fills these facts for an apply of
+manifests. Its rollouts, hooks and stages are each assessed as a change of their own.
 """

@@ -6,6 +6,7 @@ fits, so `kschedx check` tells the user which ones it has only assumed.
 """
 
 from collections.abc import Iterable, Iterator
+from itertools import product
 from typing import Final, NamedTuple
 
 from kschedx.base.words import format_count, join_few_names
@@ -59,8 +60,8 @@ def notes_on_additions(additions: Iterable[AssumedAddition]) -> Iterator[str]:
         yield f"it makes {format_count(more, 'more assumption')} of this kind"
 
 
-def workloads_under_new_policies(applied: SimulatedApply) -> Iterator[tuple[ObjectName, str]]:
-    """Yield the workloads whose pods a new MutatingAdmissionPolicy may change, with the reason.
+def new_policies_by_workload(applied: SimulatedApply) -> dict[ObjectName, str]:
+    """Return, by workload, the name of a new MutatingAdmissionPolicy that may change its pods.
 
     Only new policies count, because running pods show the effect of the existing ones.
     """
@@ -70,13 +71,9 @@ def workloads_under_new_policies(applied: SimulatedApply) -> Iterator[tuple[Obje
     matchers = [
         hook for key, policy in written.items() if key not in existing for hook in policy.webhooks
     ]
-    if not matchers:
-        return
-    for target in applied.targets:
+    policies: dict[ObjectName, str] = {}
+    for matcher, target in product(matchers, applied.targets):
         namespace = applied.with_non_workloads.get(Namespace, target.item.namespace)
-        labels = target.template.metadata.labels
-        for matcher in matchers:
-            if matcher.matches_new_pods and matcher.selects(namespace, labels):
-                why = f"the new MutatingAdmissionPolicy {matcher.name} may change its pods"
-                yield target.shown_name, why
-                break
+        if matcher.matches_new_pods and matcher.selects(namespace, target.template.metadata.labels):
+            policies.setdefault(target.shown_name, matcher.name)
+    return policies

@@ -1,4 +1,4 @@
-"""Holds the costly results about an apply of manifests that several kinds of risk share.
+"""Gathers the facts about the new pods of an apply of manifests, each costly one only once.
 
 For example, the rollouts of the changed workloads are simulated once, and are then read for
 deadlocks, for preemption and for doubts. A "target" is a workload of the manifests, and
@@ -13,11 +13,14 @@ from typing import TYPE_CHECKING
 
 from kschedx.base.record import Record
 from kschedx.changes.deploy.manifests.simulated import SimulatedApply
-from kschedx.changes.detection.new_pods.pending import NewPods
+from kschedx.changes.detection.new_pods.additions import new_policies_by_workload
+from kschedx.changes.detection.new_pods.facts import Course, NewPods
 from kschedx.changes.detection.new_pods.rollouts import WrittenRollout, simulate_unproved_rollouts
-from kschedx.changes.detection.next_runs import lacked_room_before
+from kschedx.changes.detection.new_pods.shared_volumes import claims_by_conflict
+from kschedx.changes.detection.refusals.fields import problems_with_fault
 from kschedx.changes.detection.result import AssessmentOptions
 from kschedx.model.api.optional import LOCAL_QUEUE, QUEUE_LABEL
+from kschedx.model.api.validation import ValidationFault
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.snapshot.kinds import KUEUE
 
@@ -33,29 +36,42 @@ class NewPodAnalysis(Record, dict=True):
     options: AssessmentOptions
 
     @cached_property
-    def new_pods(self) -> NewPods:
-        """The pods of the new and scaled-up workloads, grouped by why they do not run."""
-        return NewPods(self.applied.for_new_pods)
-
-    @cached_property
-    def without_room_anyway(self) -> Collection[ObjectName]:
-        """The written CronJobs whose next run has no room, and had none before the change."""
-        if self.options.reports_existing_problems:
-            return ()  # problems that are older than the change are to be reported too
-        before = self.options.before or self.applied.before
-        applied = self.new_pods.applied
-        without_node = [pending.target for pending in self.new_pods.pending]
-        over_quota = [
-            target
-            for target in applied.new_or_scaled_targets
-            if applied.world.refusal_of(target.owner)
+    def new_pods(self) -> Sequence[NewPods]:
+        """The pods of each target, with what is known about them without a simulation."""
+        applied = self.applied
+        plan = applied.plan
+        courses = {target.shown_name: Course.PLACED for target in applied.new_or_scaled_targets}
+        for target in applied.changed_targets:
+            is_proved = target.shown_name in applied.proved_rollouts
+            courses[target.shown_name] = Course.PROVED if is_proved else Course.SIMULATED_ALONE
+        rollouts = {rollout.target.shown_name: rollout.analysis for rollout in self.rollouts}
+        invalid = {name for name, _ in problems_with_fault(plan, ValidationFault.RESOURCES)}
+        lacking_namespace = set(plan.names_lacking_namespace)
+        new_policies = new_policies_by_workload(applied)
+        cron_jobs = {ObjectName.of(item): item for item in plan.manifests.cron_jobs}
+        resources = {change.shown_name: change for change in plan.resource_changes}
+        earlier = self.options.before or applied.before
+        return [
+            NewPods(
+                target,
+                courses.get(name, Course.NONE),
+                applied.for_new_pods,
+                applied.before,
+                rollouts.get(name),
+                refusals=applied.scenario.refusals_by_workload.get(name, ()),
+                possible_refusal=applied.scenario.possible_refusals.get(name),
+                has_invalid_template=name in invalid and target.rollable is not None,
+                template_obstacles=applied.start_obstacles.get(name, ()),
+                claim_conflicts=claims_by_conflict(applied, target),
+                lacks_namespace=name in lacking_namespace,
+                new_policy=new_policies.get(name, ""),
+                cron_job=cron_jobs.get(name),
+                resource=resources.get(name),
+                is_decided_by_kueue=name in self.decided_by_kueue,
+                excused_by=None if self.options.reports_existing_problems else earlier,
+            )
+            for name, target in applied.targets_by_name.items()
         ]
-        names = (
-            target.shown_name
-            for target in (*without_node, *over_quota)
-            if lacked_room_before(target, before, applied.control_plane)
-        )
-        return list(dict.fromkeys(names))
 
     @cached_property
     def rollouts(self) -> Sequence[WrittenRollout]:

@@ -15,7 +15,7 @@ from kschedx.changes.deploy.manifests.plan import ApplyPlan
 from kschedx.changes.deploy.target import SAME, Target
 from kschedx.changes.detection import suspects
 from kschedx.changes.detection.detectors.no_restart import risk_of_deleted_hook
-from kschedx.changes.detection.detectors.stuck import risk_of_hook_order
+from kschedx.changes.detection.detectors.stuck import risk_of_deploy_order
 from kschedx.changes.detection.facts import HookBeforeManifest, LeftHook, NeedsAbsentHook
 from kschedx.changes.detection.new_pods.waves import needed_objects
 from kschedx.changes.verdicts.origin import (
@@ -65,7 +65,7 @@ def issue_of_hook(hook: Hook, plan: ApplyPlan) -> Issue | None:
         origin = replace(_describe(name, headline, needed, why), facts=facts)
         exists = False if step else _exists_before(needed, plan)
         if exists is False:
-            return risk_of_hook_order(_topic_of(needed), origin)
+            return risk_of_deploy_order(_topic_of(needed), origin)
         if exists is None and (issue := _issue_if_new(hook, needed, origin, plan)):
             return issue
     return None
@@ -83,7 +83,7 @@ def _issue_if_new(
     is_claim = needed.kind == _CLAIM_KIND
     # Without a cluster and a base, a chart must at least be able to install.
     if hook.event.endswith("-install") and (hook.is_run_by_helm or is_claim):
-        return risk_of_hook_order(_topic_of(needed), origin)
+        return risk_of_deploy_order(_topic_of(needed), origin)
     if is_claim:
         return _stuck_if(replace(origin, rows=(_UNSURE_OF_CLAIM,)), "the claim is new")
     return None
@@ -113,21 +113,21 @@ def _issue_of_workload(target: Target, hook: Hook, plan: ApplyPlan) -> Issue | N
     starts_now = target.difference != SAME and not is_scheduled
     if step and not step.creates and starts_now:
         origin = _describe_deleted(name, headline, hook)
-        return risk_of_hook_order(_topic_of(needed), origin)
+        return risk_of_deploy_order(_topic_of(needed), origin)
 
     exists = True if step or not starts_now else _exists_before(needed, plan)
     late = _describe(name, headline, needed, f"is only created as a {hook.event} hook")
     if exists is False and hook.is_run_by_helm and not hook.is_in_later_upgrade:
         return _stuck_if(late, "Helm waits for it, as with --wait")
     if exists is False:
-        return risk_of_hook_order(_topic_of(needed), late)
+        return risk_of_deploy_order(_topic_of(needed), late)
 
     keeps_running = not runs_to_completion(target.item)
     deleter = cycle.deleted_after_apply(hook.key)
     if needed.kind == _CLAIM_KIND and keeps_running and deleter and exists:
         why = f"is deleted as a {deleter.event} hook, and Helm waits in vain until it is gone"
         origin = _describe(name, f"{name} would keep the deploy from ending", needed, why)
-        return risk_of_hook_order(RiskTopic.UNUSABLE_CLAIM, origin)
+        return risk_of_deploy_order(RiskTopic.UNUSABLE_CLAIM, origin)
     if hook.is_deleted_on_success and (keeps_running or is_scheduled):
         headline = f"the next pod of {name} would not start"
         origin = _describe_deleted(name, headline, hook)
@@ -234,7 +234,7 @@ def _topic_of(needed: ObjectName) -> RiskTopic:
 
 def _stuck_if(origin: RiskOrigin, condition: str) -> Risk:
     origin = replace(origin, headline=f"{origin.headline} if {condition}")
-    return risk_of_hook_order(RiskTopic.MAY_STOP, origin)
+    return risk_of_deploy_order(RiskTopic.MAY_STOP, origin)
 
 
 def issues_of_left_hooks(plan: ApplyPlan) -> Iterator[Issue]:
@@ -266,7 +266,7 @@ def _issue_of_left_hook(hook: Hook, plan: ApplyPlan) -> Issue | None:
         grounds=Grounds.only(),
     )
     if is_left and is_refused:
-        return risk_of_hook_order(RiskTopic.POD_REFUSED, origin)
+        return risk_of_deploy_order(RiskTopic.POD_REFUSED, origin)
     if is_left is False or plan.before.is_invented:
         return None
     headline = f"as a {hook.event} hook, {name} may not be created"

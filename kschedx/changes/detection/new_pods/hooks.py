@@ -16,7 +16,7 @@ from kschedx.changes.detection.detectors.no_restart import risk_of_refused_next_
 from kschedx.changes.detection.detectors.policies import risk_of_refused_pods
 from kschedx.changes.detection.new_pods.analysis import NewPodAnalysis
 from kschedx.changes.detection.new_pods.phases import issues_of_phase
-from kschedx.changes.detection.new_pods.waves import wave_obstacles
+from kschedx.changes.detection.new_pods.waves import wave_risks
 from kschedx.changes.verdicts.origin import RiskOrigin
 from kschedx.changes.verdicts.risk import (
     Issue,
@@ -40,7 +40,7 @@ def hook_issues(analysis: NewPodAnalysis) -> Iterator[Issue]:
 
     yield from hook_order.issues_of_left_hooks(plan)
     yield from hook_order.issues_of_workloads(plan)
-    stopped_by_waves = {origin.object for _, origin in wave_obstacles(plan)}
+    stopped_by_waves = {origin_of(risk).object for risk in wave_risks(plan)}
     for group in hook_groups(plan):
         hooks = []
         for hook in group:

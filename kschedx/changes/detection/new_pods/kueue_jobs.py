@@ -118,8 +118,17 @@ class KueueJobs(Record, dict=True):
         new = (job for job in self.jobs if job.is_new)
         return {job.name for job in new if job.diagnosis.is_permanent or job.evidence.node_fit}
 
-    def never_admitted(self) -> Iterator[RiskOrigin]:
-        """Yield each workload that waits until somebody changes it or its queue."""
+    @cached_property
+    def never_admitted(self) -> Sequence[RiskOrigin]:
+        """The workloads that wait until somebody changes them or their queue."""
+        return list(self._never_admitted())
+
+    @cached_property
+    def without_nodes(self) -> Sequence[RiskOrigin]:
+        """The new workloads that can get quota, but not nodes for all pods."""
+        return list(self._without_nodes())
+
+    def _never_admitted(self) -> Iterator[RiskOrigin]:
         for job in self.jobs:
             if not job.diagnosis.is_permanent:
                 continue
@@ -133,8 +142,7 @@ class KueueJobs(Record, dict=True):
             rows = tuple(diagnosis.rows(evidence))
             yield replace(origin, rows=rows, facts=JobNotAdmitted(evidence, diagnosis))
 
-    def without_nodes(self) -> Iterator[RiskOrigin]:
-        """Yield each new workload that can get quota, but not nodes for all pods."""
+    def _without_nodes(self) -> Iterator[RiskOrigin]:
         for job in self.jobs:
             if not job.is_new or job.diagnosis.is_permanent:
                 continue

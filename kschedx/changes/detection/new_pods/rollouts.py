@@ -16,6 +16,8 @@ from kschedx.changes.deploy.manifests.simulated import SimulatedApply
 from kschedx.changes.deploy.target import CHANGED, NEW, SAME, Target, workloads_of
 from kschedx.changes.detection import suspects
 from kschedx.changes.detection.card import outlook_of
+from kschedx.changes.detection.detectors.not_created import describe_refusals
+from kschedx.changes.detection.detectors.preemption import caused_by_preemption, describe_preemption
 from kschedx.changes.detection.detectors.table import find_issues
 from kschedx.changes.detection.failed_starts import describe_start_obstacle, start_topic
 from kschedx.changes.detection.result import ChangeResult
@@ -35,7 +37,6 @@ from kschedx.changes.verdicts.risk import (
     ChangeOutcome,
     Doubt,
     Issue,
-    Obstacle,
     Risk,
     RiskCode,
     RiskTopic,
@@ -46,7 +47,9 @@ from kschedx.model.cluster.status.needs import NeedKind
 from kschedx.model.cluster.storage.attachments import single_node_volumes_of
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.snapshot.snapshot import Snapshot
+from kschedx.replay.simulate.effect import harmed_effects
 from kschedx.replay.simulate.rollout import Rollout
+from kschedx.replay.simulate.world import World
 from kschedx.rows.row import Label, Row
 
 MAX_ROLLOUTS_TOGETHER: Final = 6
@@ -93,7 +96,7 @@ class WrittenRollout(Record):
         )
 
     def issues(self) -> Iterator[Issue]:
-        """Yield the rollout's risks and doubts. The module `preemption` reports its victims."""
+        """Yield the rollout's risks and doubts. `preempting_rollouts` reports its victims."""
         name = self.target.shown_name
         if self.analysis.outcome.is_problem:
             yield from self._deadlock_risks()
@@ -231,24 +234,49 @@ def simulate_unproved_rollouts(applied: SimulatedApply, *, undo: bool) -> Iterat
         )
 
 
-def refused_rollout_risks(applied: SimulatedApply, obstacles: Iterable[Obstacle]) -> Iterator[Risk]:
-    """Yield the risks of rollouts that stop old pods, although their new pods are refused.
+def preempting_rollouts(rollouts: Iterable[WrittenRollout], world: World) -> Iterator[Risk]:
+    """Yield the risks for the victims of rollouts that are not stuck, but preempt other pods."""
+    with_victims = [rollout for rollout in rollouts if rollout.has_victims]
+    # Rollouts that are simulated together all see the same victims. Blame those whose own pods
+    # preempt, or else the first one.
+    to_blame = [rollout for rollout in with_victims if rollout.analysis.preempts]
+    if with_victims and not to_blame:
+        to_blame = [with_victims[0]]
+    for rollout in to_blame:
+        name = rollout.target.shown_name
+        result = rollout.result
+        # `is_problem` means a certain or a possible deadlock.
+        if rollout.analysis.outcome.is_problem:
+            continue  # it is reported as stuck, together with its victims
+        end_state = rollout.analysis.run_report.end_state
+        effects = rollout_effects(result)
+        origin = RiskOrigin(
+            name,
+            describe_preemption(f"the rollout of {name}", end_state, effects, world),
+            "its new pods find no free room, and have a higher priority",
+            rollout_rows(result),
+            facts=rollout.facts(),
+            suspect_fields=suspects.PRIORITY_CLASS,
+            amount=len(end_state.victims),
+            states_assumptions=True,
+            effects=effects,
+            is_minor=not harmed_effects(effects),
+        )
+        yield from caused_by_preemption(origin, result.assessment.risks)
 
-    `obstacles` are the known problems of the new pods, which include those refusals.
-    """
-    first_refusal: dict[ObjectName, RiskOrigin] = {}
-    for topic, origin in obstacles:
-        if topic is RiskTopic.POD_REFUSED:
-            first_refusal.setdefault(origin.object, origin)
-    for target in applied.targets:
-        if target.difference == CHANGED and target.shown_name in first_refusal and target.rollable:
-            rollout = Rollout(applied.control_plane, applied.after, [target.rollable])
-            for risk in assess_alone(rollout, find_issues).assessment.risks:
-                # Only a risk about a loss of Ready pods has an effect.
-                if risk.effect and risk.workload == target.shown_name:
-                    yield risk.with_topic_and_origin(
-                        RiskTopic.POD_REFUSED, first_refusal[target.shown_name]
-                    )
+
+def refused_rollout_risks(applied: SimulatedApply, change: ChangeResult) -> Iterator[Risk]:
+    """Yield the risks of rollouts that stop old pods, although their new pods are refused."""
+    for pods in change.new_pods:
+        item = pods.target.rollable
+        if not (item and pods.target.difference == CHANGED and pods.is_stopped):
+            continue
+        origin = describe_refusals(pods, change)[0]
+        rollout = Rollout(applied.control_plane, applied.after, [item])
+        for risk in assess_alone(rollout, find_issues).assessment.risks:
+            # Only a risk about a loss of Ready pods has an effect.
+            if risk.effect and risk.workload == pods.name:
+                yield risk.with_topic_and_origin(RiskTopic.POD_REFUSED, origin)
 
 
 def unusual_start_risks(applied: SimulatedApply) -> Iterator[Issue]:

@@ -6,16 +6,11 @@ the manifests for three cases: several replicas, the extra pod of a rolling upda
 workloads that name the same claim. A `Target` is one workload of the manifests.
 """
 
-from collections.abc import Iterator
 from typing import Final, NamedTuple
 
-from kschedx.base.words import inflect, noun_and_names
 from kschedx.changes.deploy.manifests.simulated import SimulatedApply
-from kschedx.changes.deploy.target import CHANGED, Target
-from kschedx.changes.detection import suspects
-from kschedx.changes.detection.facts import ClaimSharers, ClaimUsedTwice
-from kschedx.changes.verdicts.origin import NEXT_ROLLOUT, RiskOrigin
-from kschedx.changes.verdicts.risk import Obstacle, RiskTopic
+from kschedx.changes.deploy.target import Target
+from kschedx.changes.detection.facts import ClaimSharers
 from kschedx.model.api.pod import PodAffinityTerm, PodSpec
 from kschedx.model.api.selectors import IN, NodeSelectorTerm, may_match
 from kschedx.model.api.storage import PersistentVolume, PersistentVolumeClaim
@@ -28,68 +23,39 @@ from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.rows.row import Label, Row
 
 
-class _Conflict(NamedTuple):
+class ClaimConflict(NamedTuple):
     """One way in which two pods come to use a claim at once, with the words for it."""
 
     headline: str
     """The headline, with "{}" for the name of the workload."""
     row: Row
     sharers: ClaimSharers
+    is_for_later: bool = False
+    """Whether only the next rollout has the conflict, and not the change."""
 
 
-_SURGE_CONFLICT: Final = _Conflict(
+_SURGE_CONFLICT: Final = ClaimConflict(
     "a rollout of {} may get stuck",
     Row(Label.STRATEGY, "the new pod starts first, and on another node it waits for the volume"),
     "surge",
 )
 _LATER_SURGE_CONFLICT: Final = _SURGE_CONFLICT._replace(
-    headline="the next rollout of {} may get stuck"
+    headline="the next rollout of {} may get stuck", is_for_later=True
 )
-_REPLICA_CONFLICT: Final = _Conflict(
+_REPLICA_CONFLICT: Final = ClaimConflict(
     "some pods of {} may not start",
     Row(Label.WHY, "its pods share the claim, so those on other nodes than the first one wait"),
     "replicas",
 )
 
 
-def shared_volume_obstacles(applied: SimulatedApply) -> Iterator[Obstacle]:
-    """Yield the workloads whose pods start only if they get the same node as another pod."""
-    if not applied.before.is_invented:  # a real cluster was read
-        return
-    for target in applied.targets:
-        name = target.shown_name
-        # One fix cures all claims with the same conflict, so they are one finding.
-        for conflict, claim_names in _claims_by_conflict(applied, target).items():
-            key = f"{name.namespace}/{min(claim_names)}"
-            # A changed workload gets another `about`. Otherwise the same finding for the earlier
-            # manifests (--base) would hide that this change starts a rollout.
-            about = f"volume of {key}"
-            if conflict is _LATER_SURGE_CONFLICT:
-                about = NEXT_ROLLOUT
-            elif target.difference == CHANGED:
-                about = f"rollout with {about}"
-            verb = inflect(len(claim_names), "is", "are")
-            pronoun = inflect(len(claim_names), "it", "them")
-            origin = RiskOrigin(
-                name,
-                conflict.headline.format(name),
-                f"{noun_and_names('claim', claim_names)} {verb} ReadWriteOnce, "
-                f"so only one node can use {pronoun}",
-                (conflict.row,),
-                facts=ClaimUsedTwice(conflict.sharers),
-                suspect_fields=tuple(suspects.claim_name_fields(key)),
-                about=about,
-            )
-            yield RiskTopic.MAY_STOP, origin
-
-
-def _claims_by_conflict(applied: SimulatedApply, target: Target) -> dict[_Conflict, list[str]]:
+def claims_by_conflict(applied: SimulatedApply, target: Target) -> dict[ClaimConflict, list[str]]:
     """Return the names of a workload's ReadWriteOnce claims that two nodes may need at once."""
     item = target.rollable
-    if item is None:
+    if item is None or not applied.before.is_invented:
         return {}
     written = applied.plan.manifests.applied_objects
-    names_by_conflict: dict[_Conflict, list[str]] = {}
+    names_by_conflict: dict[ClaimConflict, list[str]] = {}
     for name in dict.fromkeys(named_claims(item.template.spec)):
         claim = written.get(PersistentVolumeClaim, f"{target.shown_name.namespace}/{name}")
         if claim is None or set(claim.spec.access_modes) != {"ReadWriteOnce"}:
@@ -103,7 +69,7 @@ def _claims_by_conflict(applied: SimulatedApply, target: Target) -> dict[_Confli
 
 def _find_conflict(
     applied: SimulatedApply, target: Target, item: Rollable, claim_name: str
-) -> _Conflict | None:
+) -> ClaimConflict | None:
     """Return how a pod on another node may come to use the workload's claim; None if none can."""
     has_several_pods = len(applied.pods(target)) > 1
     may_spread = not _stays_on_one_node(target, applied)
@@ -115,7 +81,7 @@ def _find_conflict(
         return _SURGE_CONFLICT
     if other := _other_user(applied, target, claim_name):
         why = f"{other.shown_name} uses it too, and on another node one of them waits"
-        return _Conflict("the pod of {} may not start", Row(Label.WHY, why), "workloads")
+        return ClaimConflict("the pod of {} may not start", Row(Label.WHY, why), "workloads")
     return _LATER_SURGE_CONFLICT if surges else None
 
 

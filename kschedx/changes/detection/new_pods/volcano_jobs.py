@@ -29,6 +29,11 @@ class VolcanoJobOutcome(Record):
     unknown_reason: str = ""
     """Why the decision is unknown; empty if `group` has one."""
 
+    @property
+    def waits(self) -> bool:
+        """Whether it is known that Volcano does not start the job."""
+        return self.group is not None and self.group.state.is_problem
+
 
 def schedule_new_jobs(
     jobs: Sequence[VolcanoJob], applied: SimulatedApply

@@ -14,9 +14,10 @@ from typing import Final
 from kschedx.changes.deploy.manifests.plan import ApplyPlan
 from kschedx.changes.deploy.target import KINDS_WITH_PODS
 from kschedx.changes.detection import suspects
+from kschedx.changes.detection.detectors.stuck import risk_of_deploy_order
 from kschedx.changes.detection.facts import ClaimBeforePods, NeedsLaterWave
 from kschedx.changes.verdicts.origin import Grounds, RiskOrigin
-from kschedx.changes.verdicts.risk import Obstacle, RiskTopic
+from kschedx.changes.verdicts.risk import Risk, RiskTopic
 from kschedx.input.files.hooks import SYNC_WAVE
 from kschedx.input.files.manifests import Manifests
 from kschedx.model.api.meta import Object
@@ -35,7 +36,7 @@ _WAVE_ORDER_ROW: Final = Row(
 )
 
 
-def wave_obstacles(plan: ApplyPlan) -> Iterator[Obstacle]:
+def wave_risks(plan: ApplyPlan) -> Iterator[Risk]:
     """Yield each hook, workload or claim that is in an earlier wave than an object it needs."""
     manifests = plan.manifests
     documents = manifests.documents.values()
@@ -53,7 +54,7 @@ def wave_obstacles(plan: ApplyPlan) -> Iterator[Obstacle]:
             for kind, name in needed_objects(manifests, item):
                 needed = _find_in_later_wave(manifests, workload, kind, name)
                 if needed is not None and _is_missing(plan, kind, name, item):
-                    yield _early_workload_obstacle(manifests, workload, needed)
+                    yield _early_workload_risk(manifests, workload, needed)
                     break
         elif isinstance(item, PersistentVolumeClaim):
             yield from _check_claim(plan, item)
@@ -115,8 +116,8 @@ def _is_missing(plan: ApplyPlan, kind: str, name: str, dependent: Object) -> boo
     return cluster.was_read(object_type) and not is_stored
 
 
-def _check_claim(plan: ApplyPlan, claim: PersistentVolumeClaim) -> Iterator[Obstacle]:
-    """Yield an obstacle if a new claim waits for its first pod, which a later wave creates."""
+def _check_claim(plan: ApplyPlan, claim: PersistentVolumeClaim) -> Iterator[Risk]:
+    """Yield a risk if a new claim waits for its first pod, which a later wave creates."""
     manifests = plan.manifests
     name = ObjectName.of(claim)
     cluster = plan.cluster_with_policies
@@ -152,13 +153,11 @@ def _check_claim(plan: ApplyPlan, claim: PersistentVolumeClaim) -> Iterator[Obst
         grounds=Grounds.only(wave_of_pods),
         about="sync wave",
     )
-    yield RiskTopic.UNUSABLE_CLAIM, origin
+    yield risk_of_deploy_order(RiskTopic.UNUSABLE_CLAIM, origin)
 
 
-def _early_workload_obstacle(
-    manifests: Manifests, workload: ObjectName, needed: ObjectName
-) -> Obstacle:
-    """Return the obstacle of a workload whose pods need an object of a later wave."""
+def _early_workload_risk(manifests: Manifests, workload: ObjectName, needed: ObjectName) -> Risk:
+    """Return the risk of a workload whose pods need an object of a later wave."""
     is_claim = needed.kind == _CLAIM_KIND
     if is_claim:
         topic = RiskTopic.UNUSABLE_CLAIM
@@ -178,7 +177,7 @@ def _early_workload_obstacle(
         suspect_fields=tuple(suspects.claim_name_fields(needed.name)) if is_claim else (),
         about="sync wave",
     )
-    return topic, origin
+    return risk_of_deploy_order(topic, origin)
 
 
 def _wave_number(manifests: Manifests, name: ObjectName) -> int:

@@ -1,19 +1,18 @@
-"""Finds the workloads of the manifests that lack Ready pods both before and after the apply.
+"""Detects the written workloads that lack Ready pods both before and after the change.
 
-The change is not to blame for these, but `kschedx check` warns of them, because a deploy that waits
-for such a workload fails. A `Target` is one workload of the manifests, with its earlier version
-from the cluster. Each result is a `RiskOrigin`: an object, with a headline and a cause.
+The change is not to blame for these, but a deploy that waits for such a workload fails. They are
+reported only with the option `reports_existing_problems`.
 """
 
 from collections.abc import Iterable, Iterator
 from typing import Final
 
-from kschedx.changes.deploy.manifests.simulated import SimulatedApply
 from kschedx.changes.deploy.target import CHANGED, Target, image_repositories
-from kschedx.changes.detection.new_pods.analysis import NewPodAnalysis
-from kschedx.changes.detection.new_pods.pending import count_wanted_pods
+from kschedx.changes.detection.new_pods.facts import NewPods, count_wanted_pods
+from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.scenarios.pods import describe_unready_pod, why_not_removed
 from kschedx.changes.verdicts.origin import RiskOrigin
+from kschedx.changes.verdicts.risk import Risk, RiskCode, RiskTopic
 from kschedx.model.api.meta import Object
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.cluster.nodes.daemon_pods import describe_misspelled_selector
@@ -21,6 +20,8 @@ from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.cluster.workloads.ownership import Owner
 from kschedx.model.snapshot.kinds import ROLLED_OUT
 from kschedx.model.snapshot.snapshot import key_of
+from kschedx.replay.simulate.control_plane import ControlPlane
+from kschedx.replay.simulate.world import World
 
 _OUTLOOK: Final = (
     "Nothing shows that the change repairs it. A tool that waits for it, such as helm upgrade "
@@ -28,77 +29,79 @@ _OUTLOOK: Final = (
 )
 
 
-def find_already_failing(analysis: NewPodAnalysis) -> Iterator[RiskOrigin]:
+def detect(change: ChangeResult) -> Iterator[Risk]:
     """Yield the written workloads whose pods are refused, Pending or not Ready, and stay so."""
-    applied = analysis.applied
-    stuck = {
-        rollout.target.shown_name
-        for rollout in analysis.rollouts
-        if rollout.analysis.outcome.may_not_finish
-    }
-    if applied.before.is_invented:
-        return  # without a real cluster, the existing pods are made up
+    # Without a real cluster, the existing pods are made up.
+    if change.options.reports_existing_problems and not change.before.is_invented:
+        for origin in _failing_workloads(change):
+            yield Risk.of(RiskCode.SIDE_EFFECT, RiskTopic.ALREADY_FAILING, origin)
+
+
+def _failing_workloads(change: ChangeResult) -> Iterator[RiskOrigin]:
+    world = change.world
+    # The rollouts of other workloads may free room, so a failure must last until after those.
+    rolled_out = change.rolled_out or (lambda: world)
     # Why each workload fails; empty for one that does not.
     reasons: dict[ObjectName, str] = {}
-    for target in applied.targets:
-        name = target.shown_name
+    for pods in change.new_pods:
+        target = pods.target
         if target.rollable is None or target.why_not_simulated:
             continue
         if target.before is None:
-            yield from _check_predecessors(applied, target)
-        elif typo := _permanent_selector_typo(applied, target, target.before):
-            yield RiskOrigin(name, f"{name} has no pods", typo)
+            yield from _check_predecessors(pods, change)
+        elif typo := _permanent_selector_typo(world, target, target.before):
+            yield RiskOrigin(pods.name, f"{pods.name} has no pods", typo)
         elif target.difference == CHANGED:  # a rollout that does not stop replaces the failing pods
-            reasons[name] = _why_failing(applied, target) if name in stuck else ""
-        elif _why_failing(applied, target):
-            # The rollouts of other workloads may free room, so look again after those.
-            reasons[name] = _why_failing(applied.with_rollouts, target)
+            may_stop = pods.rollout and pods.rollout.outcome.may_not_finish
+            reasons[pods.name] = _why_failing(pods, world) if may_stop else ""
         else:
-            reasons[name] = ""
-    _add_failing_resources(applied, reasons)
+            reasons[pods.name] = _why_failing(pods, world) and _why_failing(pods, rolled_out())
+    # An operator's resource also has pods that the change leaves alone, such as those of its Jobs.
+    for resource in change.resource_changes:
+        keys = resource.other_pods
+        if not reasons.get(resource.shown_name) and _why_not_ready(
+            world, change.control_plane, keys
+        ):
+            reasons[resource.shown_name] = _why_not_ready(rolled_out(), change.control_plane, keys)
     for name, why in reasons.items():
         if why:
             yield RiskOrigin(name, f"{name} is already failing", why, outlook=_OUTLOOK)
 
 
-def _add_failing_resources(applied: SimulatedApply, reasons: dict[ObjectName, str]) -> None:
-    """Add to `reasons` the operators' custom resources that keep a failing pod.
-
-    These are pods that the change leaves alone, such as those of the resource's Jobs.
-    """
-    for change in applied.plan.resource_changes:
-        if not reasons.get(change.shown_name) and _why_not_ready(applied, change.other_pods):
-            reasons[change.shown_name] = _why_not_ready(applied.with_rollouts, change.other_pods)
-
-
-def _permanent_selector_typo(applied: SimulatedApply, target: Target, old: Object) -> str:
+def _permanent_selector_typo(world: World, target: Target, old: Object) -> str:
     """Describe a typo in a nodeSelector that keeps a DaemonSet off all nodes; "" without one.
 
     It only counts if the old version `old` has such a typo too.
     """
-    if applied.pods(target):
+    if target.pods_in(world):
         return ""
-    old_typo = describe_misspelled_selector(old, applied.world.cluster)
-    new_typo = describe_misspelled_selector(target.item, applied.world.cluster)
+    old_typo = describe_misspelled_selector(old, world.cluster)
+    new_typo = describe_misspelled_selector(target.item, world.cluster)
     return new_typo if old_typo else ""
 
 
-def _check_predecessors(applied: SimulatedApply, target: Target) -> Iterator[RiskOrigin]:
-    """Yield one result if the new workload `target` takes the place of a failing workload.
+def _check_predecessors(pods: NewPods, change: ChangeResult) -> Iterator[RiskOrigin]:
+    """Yield one result if a new workload takes the place of a failing workload.
 
     A predecessor has the same name and another kind, or is deleted and has one of the same images.
     """
-    name = target.shown_name
-    before = applied.before
+    target = pods.target
+    name = pods.name
+    before = pods.before
     with_same_name = (before.get(kind, key_of(target.item)) for kind in ROLLED_OUT)
-    pruned = (removed for removed in applied.plan.pruned if isinstance(removed, Rollable))
+    pruned = (
+        write.before.typed_object
+        for write in change.writes
+        if write.name in change.options.pruned_by
+        and isinstance(write.before.typed_object, Rollable)
+    )
     with_same_image = (
         workload
         for workload in pruned
         if image_repositories(workload) & image_repositories(target.item)
     )
     for old in filter(None, (*with_same_name, *with_same_image)):
-        unready = applied.control_plane.initial_state(before).unready_pods
+        unready = change.control_plane.initial_state(before).unready_pods
         for live in unready.failing_pods_of(Owner.of(old)):
             if unready.fault_may_recur(live, target.template.spec):
                 headline = (
@@ -110,27 +113,23 @@ def _check_predecessors(applied: SimulatedApply, target: Target) -> Iterator[Ris
                 return
 
 
-def _why_failing(applied: SimulatedApply, target: Target) -> str:
-    """Return why the workload lacks a Ready pod at the end of the simulation; "" if it does not."""
-    if refusals := applied.scenario.refusals_by_workload.get(target.shown_name):
-        return refusals[0].message
-    if possible_refusal := applied.scenario.possible_refusals.get(target.shown_name):
-        return possible_refusal.message
-    keys = [live.key for live in applied.pods(target)]
-    wanted = count_wanted_pods(applied, target)
-    return _why_not_ready(applied, keys, wanted) or applied.world.actors.why_pods_may_differ(
-        target.owner
+def _why_failing(pods: NewPods, world: World) -> str:
+    """Return why the workload lacks a Ready pod at the end of a simulation; "" if it does not."""
+    if refusal := next(iter(pods.refusals), pods.possible_refusal):
+        return refusal.message
+    target = pods.target
+    keys = [live.key for live in target.pods_in(world)]
+    why = _why_not_ready(
+        world, pods.run.scenario.control_plane, keys, count_wanted_pods(world, target)
     )
+    return why or world.actors.why_pods_may_differ(target.owner)
 
 
-def _why_not_ready(applied: SimulatedApply, keys: Iterable[str], wanted: int = 0) -> str:
+def _why_not_ready(world: World, plane: ControlPlane, keys: Iterable[str], wanted: int = 0) -> str:
     """Return why one of the pods with these keys is not Ready in the end; "" if none counts.
 
     `wanted` is the number of pods that their workload should have.
     """
-    from kschedx.changes.detection.new_pods.diagnosed_pod import DiagnosedPod
-
-    world = applied.world
     pods = [live for live in map(world.store.pods.get, keys) if live and not live.terminal]
     unready = [live for live in pods if live.terminating or not live.ready]
     # With enough Ready pods, or without a number in `wanted`, fewer unready pods count.
@@ -152,7 +151,9 @@ def _why_not_ready(applied: SimulatedApply, keys: Iterable[str], wanted: int = 0
             return f"pod {live.pod.name} {why_not_removed(world, live)}"
         if live.node:
             return f"pod {live.pod.name} {describe_unready_pod(live, world)}"
-        scheduler = applied.control_plane.scheduler_for(live.pod)
+        from kschedx.changes.detection.new_pods.diagnosed_pod import DiagnosedPod
+
+        scheduler = plane.scheduler_for(live.pod)
         diagnosed = DiagnosedPod.of(live.view, world.cluster, scheduler)
         return f"pod {live.pod.name} is Pending, because {diagnosed.reason}"
     return ""
