@@ -44,7 +44,7 @@ class LivePod(Record, dict=True):
         """The pod's "namespace/name"."""
         return self.view.key
 
-    @property
+    @cached_property
     def uid(self) -> str:
         return self.pod.metadata.uid
 

@@ -41,6 +41,7 @@ class ObjectStore:
         These workloads are the members of an operator's workload, and those that were deleted.
         """
         self._top_owner_cache: dict[Owner, Owner] = {}
+        self._owner_cache: dict[Owner, Owner | None] = {}
         self._pod_indexes: dict[tuple[type[PodIndex], Owner], Any] = {}
 
     def copy(self) -> ObjectStore:
@@ -52,6 +53,7 @@ class ObjectStore:
         other.replica_set_counts = self.replica_set_counts.copy()
         other._parents = dict(self._parents)
         other._top_owner_cache = {}
+        other._owner_cache = {}
         other._pod_indexes = {}
         return other
 
@@ -65,6 +67,7 @@ class ObjectStore:
         if item.one_per_node and owner not in self.workloads:
             self.daemon_sets += (owner,)
         self.workloads[owner] = item
+        self._owner_cache.pop(owner, None)
         self._top_owner_cache.clear()
         if item.direct_pod_owners:
             self.adopt(item, stateful_sets=False)
@@ -74,6 +77,7 @@ class ObjectStore:
         parent = self.parent_of(owner)
         if (item := self.workloads.pop(owner, None)) is None:
             return
+        self._owner_cache.pop(owner, None)
         if item.holds_one_revision:
             self.replica_set_counts[owner.namespace] -= 1
         if parent is not None:
@@ -105,8 +109,10 @@ class ObjectStore:
 
         That controller need not be stored. Return None if `owner` has none, or is not stored.
         """
-        item = self.workloads.get(owner)
-        return None if item is None else owner_of(item.metadata)
+        if owner not in self._owner_cache:
+            item = self.workloads.get(owner)
+            self._owner_cache[owner] = None if item is None else owner_of(item.metadata)
+        return self._owner_cache[owner]
 
     def parent_of(self, owner: Owner) -> Owner | None:
         """Return the stored workload that controls `owner`; None if there is none."""

@@ -363,10 +363,9 @@ class RolloutAnalysis(Record, dict=True):
         """The time until the last new pod is Ready; 0 if a long grace period would inflate it."""
         if any(assumption_on_grace_period(self.worst_run)):
             return 0
-        events = (
-            e for e in self.worst_run.events_caused_by_change if e.workload == self.worst_run.owner
-        )
-        return max((event.at_seconds for event in events if event.code == "ready"), default=0)
+        run = self.worst_run
+        events = (event for event in run.events_caused_by_change if event.code == "ready")
+        return max((event.at_seconds for event in events if event.workload == run.owner), default=0)
 
     @property
     def _waits_for_probes(self) -> bool:

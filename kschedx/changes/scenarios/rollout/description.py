@@ -408,11 +408,14 @@ class _Description:
             (e.at_seconds, e.pod.key): e.facts["pods"] for e in self.events if e.code == "woken"
         }
         stop_times = {e.pod.uid: e.at_seconds for e in self.events if e.code == "stopped"}
-        reported_as_pending = set()
+        reported_as_pending: set[tuple[str, str]] = set()
         # Earlier evictions explain what stops later, and who takes the room.
         for event in (*self.earlier_evictions, *self.since_change):
             key = event.pod.key
             code = event.code
+            # Only once for each pod, although the scheduler retries it.
+            if code == "unschedulable" and (key, event.pod.uid) in reported_as_pending:
+                continue
             # An event with a "why", such as a preempted pod's deletion, is shown for any pod too.
             is_shown_for_any_pod = code in _REPORTED_FOR_ALL_PODS or bool(event.facts.get("why"))
             if code not in _CODES_IN_TIMELINE or not (
@@ -424,9 +427,6 @@ class _Description:
             ):
                 continue  # on an assumed node, another pod takes nobody's room
             if code == "unschedulable":
-                # Only once for each pod, although the scheduler retries it.
-                if (key, event.pod.uid) in reported_as_pending:
-                    continue
                 reported_as_pending.add((key, event.pod.uid))
             message, detail = self._describe_event(
                 event, retry_counts.get((event.at_seconds, key), 0)

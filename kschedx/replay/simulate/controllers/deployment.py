@@ -63,21 +63,31 @@ class _ReplicaSets:
         self._stored: list[Workload] = []
         """The ReplicaSets in the store when `_by_age` was sorted."""
         self._by_age: list[ReplicaSet] = []
+        self.total_replicas = 0
+        self.is_resized = False
+        self.new: ReplicaSet | None = None
+        """The ReplicaSet that has the Deployment's current pod template, if there is one."""
 
     def _equals_template(self, template: PodTemplate) -> bool:
         # The pod specs are compared first, which saves a copy of most templates.
         return template.spec == self._template.spec and without_hash(template) == self._template
 
-    def all(self) -> list[ReplicaSet]:
-        """Return the Deployment's ReplicaSets, the oldest first."""
+    def refresh(self) -> None:
+        """Read the ReplicaSets from the store again. Call this before each sync."""
         store = self.world.store
         stored = [store.workloads[owner] for owner in store.replica_sets_of(self.owner)]
         if stored != self._stored:
             self._stored = stored
             self._by_age = replica_sets_by_age(self.world, self.owner)
+            self.total_replicas = _total_replicas(self._by_age)
+            self.is_resized = _is_resized(self)
+            self.new = self._find_new()
+
+    def all(self) -> list[ReplicaSet]:
+        """Return the Deployment's ReplicaSets, the oldest first."""
         return self._by_age
 
-    def new(self) -> ReplicaSet | None:
+    def _find_new(self) -> ReplicaSet | None:
         """Return the ReplicaSet that has the Deployment's current pod template, or None.
 
         Several ReplicaSets may match, because kschedx does not read every template field. In that
@@ -92,7 +102,7 @@ class _ReplicaSets:
         return matching[0] if matching else None
 
     def old(self) -> list[ReplicaSet]:
-        new = self.new()
+        new = self.new
         return [rs for rs in self.all() if new is None or rs.name != new.name]
 
     def available(self, replica_set: ReplicaSet) -> int:
@@ -116,6 +126,7 @@ class _ReplicaSets:
         annotations = {**replica_set.metadata.annotations, **self._size_annotations()}
         metadata = replace(replica_set.metadata, annotations=annotations)
         self.world.set_workload(replace(replica_set, metadata=metadata))
+        self.refresh()
 
     def _size_annotations(self) -> dict[str, str]:
         return {
@@ -129,6 +140,7 @@ class _ReplicaSets:
         labels = {**template.metadata.labels, TEMPLATE_HASH_LABEL: template_hash(template)}
         template = replace(template, metadata=replace(template.metadata, labels=labels))
         create_replica_set(self.world, self.item, template, size, self._size_annotations())
+        self.refresh()
 
 
 class DeploymentController(Controller[Deployment]):
@@ -141,6 +153,7 @@ class DeploymentController(Controller[Deployment]):
         item = self.item
         if self._sets is None or self._sets.item is not item:
             self._sets = _ReplicaSets(self.world, item)
+        self._sets.refresh()
         return self._sets
 
     def sync(self) -> None:
@@ -150,7 +163,7 @@ class DeploymentController(Controller[Deployment]):
         if item.metadata.deletion_timestamp is not None:
             return
         sets = self._replica_sets()
-        if item.paused or _is_resized(sets):
+        if item.paused or sets.is_resized:
             _scale_proportionally(sets)
         elif item.recreates:
             _recreate(sets)
@@ -159,7 +172,7 @@ class DeploymentController(Controller[Deployment]):
         resync_when_available(world, self.owner, item.min_ready_seconds)
 
     def _new_replica_set(self) -> Owner | None:
-        newest = self._replica_sets().new()
+        newest = self._replica_sets().new
         return None if newest is None else Owner.of(newest)
 
     def updated_pods(self, pods: Sequence[LivePod]) -> Sequence[LivePod]:
@@ -233,7 +246,7 @@ def _total_replicas(replica_sets: Iterable[ReplicaSet]) -> int:
 
 def _roll(sets: _ReplicaSets) -> None:
     """Take one step of a rolling update. Upstream: rolloutRolling."""
-    new = sets.new()
+    new = sets.new
     if new is None:
         sets.create_new(_new_size(sets, 0))
         return
@@ -249,7 +262,7 @@ def _new_size(sets: _ReplicaSets, size: int) -> int:
     """
     if size > sets.wanted:
         return sets.wanted
-    surge_room = max(sets.max_pods - _total_replicas(sets.all()), 0)
+    surge_room = max(sets.max_pods - sets.total_replicas, 0)
     return size + min(surge_room, sets.wanted - size)
 
 
@@ -261,7 +274,7 @@ def _shrink_old(sets: _ReplicaSets, new: ReplicaSet) -> None:
     # New pods that are not available yet must not be counted on when old pods are removed.
     new_available = sets.available(new)
     new_unavailable = new.replicas - new_available
-    removable = _total_replicas(sets.all()) - sets.min_available - new_unavailable
+    removable = sets.total_replicas - sets.min_available - new_unavailable
     if removable <= 0:
         return
     available = {replica_set.name: sets.available(replica_set) for replica_set in old}
@@ -298,7 +311,7 @@ def _recreate(sets: _ReplicaSets) -> None:
         old_pods = sets.world.store.tally_of(Owner.of(replica_set))
         if old_pods.active or old_pods.stopping:
             return
-    new = sets.new()
+    new = sets.new
     if new is None:
         sets.create_new(sets.wanted)
     else:
@@ -322,7 +335,7 @@ def _scale_proportionally(sets: _ReplicaSets) -> None:
 
     Only the active ReplicaSets, those with replicas, take part. Upstream: scale.
     """
-    new = sets.new()
+    new = sets.new
     active = [replica_set for replica_set in sets.all() if replica_set.replicas > 0]
     if len(active) <= 1:
         only = active[0] if active else _new_or_latest(sets, new)
