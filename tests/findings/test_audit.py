@@ -108,6 +108,33 @@ def test_the_list_fits_two_screens_and_speaks_of_no_change(broken):
     assert not re.findall(r"(?i).{30}(?:(?:the|this|your) change|manifest|afterwards).{30}", words)
 
 
+def test_a_claim_that_is_being_deleted_is_not_called_missing(tmp_path):
+    volumes = [{"name": "data", "persistentVolumeClaim": {"claimName": "data"}}]
+    claim = faults.item("v1", "PersistentVolumeClaim", "sound", "data", status={"phase": "Bound"})
+    claim["metadata"]["deletionTimestamp"] = "2026-03-10T09:00:00Z"
+    file = cluster_file(tmp_path, [faults.workload("sound", replicas=1, volumes=volumes), claim])
+    screen = " ".join(audit(file).out.split())
+    assert "its claim data is being deleted, and goes when the pod stops" in screen
+    assert "Create the claim" not in screen
+
+
+def test_two_budgets_over_one_pod_are_one_problem(tmp_path):
+    budgets = [faults.budget("sound", 1), faults.budget("sound", 1)]
+    budgets[1]["metadata"]["name"] = "other"
+    file = cluster_file(tmp_path, [faults.workload("sound"), *budgets])
+    (problem,) = json.loads(audit(file, "-o", "json").out)["problems"]
+    assert (problem["rule"], len(problem["objects"])) == ("blocks-drain", 2)
+
+
+def test_a_fix_says_for_which_of_several_autoscalers_it_is_tested(tmp_path):
+    items = [faults.quota("sound", "1")]
+    for name in ("api", "web"):
+        items += faults.workload("sound", name), faults.autoscaler("sound", 20, name)
+    screen = audit(cluster_file(tmp_path, items)).out
+    assert "2 objects could not reach their maximum" in screen
+    assert "this is tested only for HorizontalPodAutoscaler sound/api" in screen
+
+
 def test_a_sound_cluster_is_ok(tmp_path):
     answer = audit(cluster_file(tmp_path, faults.sound_objects()), "--fail-on", "risk")
     assert answer.out.startswith(f"OK: no problems in {faults.SOUND_COUNT} workloads")

@@ -72,7 +72,6 @@ def plant_faults(cluster: Cluster) -> None:
 
 TRIGGERS = {
     "class": ("delete pods --all --wait=false", "FailedCreate"),
-    "account": ("delete pods --all --wait=false", "FailedCreate"),
     "lower-quota": ("delete pods --all --wait=false", "FailedCreate"),
     "limits": ("delete pods --all --wait=false", "FailedCreate"),
     "label": ("delete pods --all --wait=false", "FailedScheduling"),
@@ -99,7 +98,8 @@ def test_each_named_fault_comes_true(plane: ControlPlane, kubectl: str, ask: Ask
     _, report, _ = ask("check", "--all", "-n", "sound", "-o", "json")
     assert report["assessment"]["verdict"] == "ok"
 
-    # No controller serves the Ingress here, so that fault has no trigger.
+    # Two faults have no trigger here: no controller serves the Ingress, and this API server runs
+    # without the admission plugin ServiceAccount.
     assert cluster.warnings().isdisjoint((name, sign) for name, (_, sign) in TRIGGERS.items())
     for namespace, (command, _) in TRIGGERS.items():
         cluster.run(f"{command} -n {namespace}")

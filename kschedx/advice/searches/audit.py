@@ -21,7 +21,7 @@ from kschedx.changes.deploy.shell.reading import read_script
 from kschedx.changes.deploy.simulated import ScriptRun
 from kschedx.changes.detection.assess import assess
 from kschedx.changes.detection.audit.scope import AuditScope
-from kschedx.changes.detection.facts import UndrainableNode
+from kschedx.changes.detection.facts import ClaimBeingDeleted, UndrainableNode
 from kschedx.changes.detection.links.change import LinkedChange
 from kschedx.changes.detection.links.resolver import links_broken_in
 from kschedx.changes.detection.result import AssessmentOptions, ChangeResult
@@ -32,6 +32,7 @@ from kschedx.changes.verdicts.risk import Issue, RiskCode, RiskTopic, origin_of
 from kschedx.model.cluster.clock import Timing
 from kschedx.model.cluster.wording.printed_commands import kschedx
 from kschedx.model.cluster.wording.references import ObjectName
+from kschedx.rows.row import Label, Row
 
 
 def fixes_for_waiting_fault(
@@ -43,12 +44,17 @@ def fixes_for_waiting_fault(
     """
     facts = origin.facts
     if isinstance(facts, AssessedRollout):
-        return _fix_for_rollout(facts.result)
+        notes = [Row(Label.NOTE, f"this is tested only for {origin.object}")] if others else []
+        return tuple(fix.with_rows(*notes) for fix in _fix_for_rollout(facts.result))
     issues = (each for each in audit.issues if each.origin and each.origin.object == origin.object)
     risk = next(issue for issue in issues if origin_of(issue).about == origin.about)
-    if risk.code is RiskCode.NO_RESTART:
+    if isinstance(facts, ClaimBeingDeleted):
+        action = f"Move the data from {facts.name} to a new claim while the pod runs"
+        result = "the next pod has a claim with the data"
+        known = _step(ManualStep(action, expected_result=result, remedy=RemedyKind.CREATE_MISSING))
+    elif risk.code is RiskCode.NO_RESTART:
         return _fix_for_next_pods([origin.object, *others], audit)
-    if isinstance(facts, Repairable):
+    elif isinstance(facts, Repairable):
         known = _tested_repair(risk, audit) or untested_repairs(risk, audit)
     elif isinstance(facts, UndrainableNode):
         command = kschedx("simulate-drain", facts.node, options=facts.flags)

@@ -187,6 +187,12 @@ class UndrainableNode(RiskFacts):
     flags: Sequence[str]
 
 
+class ClaimBeingDeleted(RiskFacts):
+    """A deleted claim that stays only as long as its pod runs."""
+
+    name: str
+
+
 class PrunedClaim(RiskFacts):
     """A claim that `tool` deletes, because the manifests no longer have it."""
 

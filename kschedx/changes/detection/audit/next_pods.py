@@ -9,11 +9,14 @@ from typing import Final
 
 from kschedx.base.record import replace
 from kschedx.changes.detection.audit.causes import origin_of_fault
+from kschedx.changes.detection.facts import ClaimBeingDeleted
 from kschedx.changes.detection.next_pod import NextPod
 from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.verdicts.origin import RiskOrigin
 from kschedx.changes.verdicts.risk import Obstacle, RiskTopic
+from kschedx.model.api.storage import PersistentVolumeClaim
 from kschedx.model.api.workloads.rollable import Rollable
+from kschedx.model.cluster.storage.claims import named_claims
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.cluster.workloads.pod_counts import workload_state
 
@@ -32,6 +35,11 @@ def failing_next_pods(audit: ChangeResult) -> Iterator[Obstacle]:
 
 
 def _obstacle_of(name: ObjectName, headline: str, pod: NextPod) -> Obstacle:
+    if claim := _vanishing_claim(pod):
+        why = f"its claim {claim} is being deleted, and goes when the pod stops"
+        facts = ClaimBeingDeleted(claim)
+        origin = RiskOrigin(name, headline, why, facts=facts, about=_ABOUT_NEXT_POD)
+        return RiskTopic.UNUSABLE_CLAIM, origin
     origin = origin_of_fault(name, headline, pod.explain_failure(), pod.any_refusal)
     origin = replace(
         origin, about=_ABOUT_NEXT_POD, plural_predicate="could not start their next pod"
@@ -45,6 +53,16 @@ def _obstacle_of(name: ObjectName, headline: str, pod: NextPod) -> Obstacle:
         # Two namespaces may lack a Secret of the same name.
         origin = replace(origin, shared_cause_key=(name.namespace, origin.cause))
     return topic, origin
+
+
+def _vanishing_claim(pod: NextPod) -> str:
+    """Return the name of a claim that exists now, and not when the pod is created; else ""."""
+    for name in named_claims(pod.pod.pod.spec):
+        key = f"{pod.pod.namespace}/{name}"
+        exists_now = pod.world.snapshot.get(PersistentVolumeClaim, key)
+        if exists_now and not pod.cluster.snapshot.get(PersistentVolumeClaim, key):
+            return name
+    return ""
 
 
 def failing_workloads(audit: ChangeResult) -> Iterator[RiskOrigin]:

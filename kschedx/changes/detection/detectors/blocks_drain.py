@@ -138,9 +138,20 @@ def detect(change: ChangeResult) -> Iterator[Issue]:
             continue
         origin = next(_blocked_nodes(budget, drains_after), None)
         if origin and not (old and drains_before.blocked(old, old_pod_count)):
-            origins.append(origin)
+            origins.append(_with_shared_cause(origin) if options.audit else origin)
     risks = (Risk.of(RiskCode.BLOCKS_DRAIN, RiskTopic.BLOCKS_DRAIN, origin) for origin in origins)
     return iter((*risks, *doubts))
+
+
+def _with_shared_cause(origin: RiskOrigin) -> RiskOrigin:
+    """Let the budgets that block a drain together, as over the same pod, share one finding."""
+    assert isinstance(origin.facts, UndrainableNode)
+    return replace(
+        origin,
+        cause=(origin.label,),
+        shared_cause_key=(origin.object.namespace, origin.facts.node, origin.label),
+        plural_predicate=f"would block the drain of {origin.facts.node}",
+    )
 
 
 def _doubts_about_room(budget: _Budget, drains: _Drains, cluster: Snapshot) -> Iterator[Doubt]:
