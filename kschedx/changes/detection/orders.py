@@ -129,7 +129,9 @@ def _explore(
 def _may_race_for_room(run: Simulated) -> bool:
     """Return whether another `TieOrder` may give room to another workload, and is affordable."""
     world = run.world
-    is_too_costly = _is_large_drain(run) or is_too_large_to_repeat(run.result)
+    is_too_costly = (
+        _is_large_drain(run) or exceeds_any_cluster(world) or is_too_large_to_repeat(run.result)
+    )
     if is_too_costly or not world.settled or not has_ties(world):
         return False
     if waiting_pod_competes(world):
