@@ -56,7 +56,7 @@ def test_template_change_restarts_as_many_pods_as_the_strategy_allows(
 
     restart = estimate_restart([AddToleration(Taint("a", "", "NoSchedule"))], scope)
 
-    assert (restart.starts_rollout, restart.dip and restart.dip.lowest) == (starts, lowest)
+    assert (restart.starts_rollout, restart.dip and restart.dip.lowest.min) == (starts, lowest)
 
 
 def runs_pods(target: dict, cluster_file: str) -> bool:
