@@ -262,6 +262,8 @@ class ChangeResult(Record, dict=True):
     def doubted_starts(self) -> Sequence[tuple[ObjectName, StartObstacle]]:
         """The workloads whose pods start in the simulation, but may not in the real cluster."""
         # The detector `unchecked_pods` has those of the pods outside the runs.
+        if self.worst_run.scenario.only_places_new_pods:
+            return ()
         outside = {pods.target.owner for pods in self.pods_outside_runs}
         doubts = self.world.starts.doubts.items()
         return [(ObjectName(*owner), doubt) for owner, doubt in doubts if owner not in outside]

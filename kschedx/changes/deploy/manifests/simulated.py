@@ -91,6 +91,8 @@ class ManifestApply(Scenario, kw_only=True):
     The inherited `snapshot` is the cluster with the manifests' other objects and deletions applied.
     """
 
+    only_places_new_pods = True
+
     plan: ApplyPlan
     refusals_by_workload: Mapping[ObjectName, tuple[CreationRefusal, ...]] = field(
         default_factory=dict

@@ -189,6 +189,8 @@ def _start_doubts(
 
 def _simulation_doubts(change: ChangeResult) -> Iterator[Doubt]:
     """Yield a doubt if the simulation did not end, left a pod undecided, or lacked some pods."""
+    if change.worst_run.scenario.only_places_new_pods:
+        return  # a stranger's Pending pod that cannot be decided says nothing about the change
     world = change.world
     has_changed = world.snapshot is not world.initial.snapshot or bool(world.target_workloads)
     # A rollout or a drain has a summary, and reports its own doubts. Those about the pods outside
