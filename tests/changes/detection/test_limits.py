@@ -5,6 +5,7 @@ import json
 import pytest
 
 from kschedx.base.errors import KschedxError
+from kschedx.changes.detection import budget_drains
 from kschedx.changes.scenarios.rollout import new_pods
 from kschedx.model.ecosystem.custom_resources import makes_pods
 from tests.changes.detection.failing_clusters import ClusterFile
@@ -51,6 +52,45 @@ def test_check_finds_rollouts_that_only_fit_one_at_a_time(count):
     larger = (sets.workload("StatefulSet", name, 1, "600m") for name in names)
 
     assert sets.report(cluster, sets.manifests(*larger)).assessment.verdict == "stuck"
+
+
+def drain_findings(*cluster):
+    new_budget = sets.manifests(sets.budget("db", "db", maxUnavailable=1))
+    findings = sets.report(sets.cluster(*cluster), new_budget).findings
+    return [(finding.rule, finding.message) for finding in findings]
+
+
+NODES = [f"n{number:02}" for number in range(12)]
+LAST_NODE_BLOCKS = (
+    *(sets.node(name, "4") for name in NODES),
+    *(sets.running(f"bare-{name}", "2", name) for name in NODES[:-1]),
+    sets.node("spare", "2"),
+    sets.existing_set("db", "1", *NODES, *NODES),
+    sets.existing_set("cache", "2", NODES[-1]),
+)
+"""Each node has two pods of db. Only on the last one, another pod takes the spare node."""
+
+
+def test_a_budget_is_tried_on_each_node_whose_pods_are_short_of_room():
+    ((rule, message),) = drain_findings(*LAST_NODE_BLOCKS)
+
+    assert rule == "blocks-drain"
+    assert "would block the drain of n11:" in message
+
+
+def test_nodes_that_are_not_drained_for_a_budget_are_a_doubt(monkeypatch):
+    monkeypatch.setattr(budget_drains, "_WORK_PER_BUDGET", 0)
+
+    ((rule, message),) = drain_findings(*LAST_NODE_BLOCKS)
+
+    assert rule == "not-checked"
+    assert "may block the drain of n01" in message
+
+
+def test_nodes_whose_pods_have_ample_room_need_no_drain(monkeypatch):
+    monkeypatch.setattr(budget_drains, "_WORK_PER_BUDGET", 0)
+
+    assert not drain_findings(*map(sets.node, NODES), sets.existing_set("db", "1", *NODES, *NODES))
 
 
 def test_pods_deep_inside_a_custom_resource_are_seen():

@@ -8,54 +8,35 @@ the simulated drain of a node gets stuck at it. A `Target` is a workload that th
 
 from __future__ import annotations
 
-from collections import Counter
-from collections.abc import Callable, Collection, Iterator
-from typing import Final
+from collections.abc import Collection, Iterator, Mapping, Sequence
 
 from kschedx.base.record import Record, replace
 from kschedx.base.words import format_count, inflect, join_few_names
 from kschedx.changes.deploy.target import CHANGED, SAME, Target, template_pod
+from kschedx.changes.detection.budget_drains import DRAIN_OPTIONS, BudgetDrains, DrainedNodes
 from kschedx.changes.detection.facts import BudgetNeverAllows, BudgetOverJobs, UndrainableNode
 from kschedx.changes.detection.pod_counts import format_part_of_total
 from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.detection.suspects import BUDGET_LIMIT, fields_at
-from kschedx.changes.scenarios.drain.blocked_pods import blocked_summary
-from kschedx.changes.scenarios.drain.description import describe_drain
-from kschedx.changes.scenarios.drain.kubectl import DrainOptions
-from kschedx.changes.scenarios.drain.maintenance import Maintenance
-from kschedx.changes.scenarios.drain.report import BlockedPod, DrainRun
-from kschedx.changes.scenarios.drain.variants import may_all_budgets_be_lifted
-from kschedx.changes.scenarios.summary import Summary
+from kschedx.changes.scenarios.drain.report import BlockedPod
 from kschedx.changes.verdicts.origin import RiskOrigin, SuspectField
-from kschedx.changes.verdicts.risk import ChangeOutcome, Doubt, Issue, Risk, RiskCode, RiskTopic
+from kschedx.changes.verdicts.risk import Doubt, Issue, Risk, RiskCode, RiskTopic
 from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.policy import PodDisruptionBudget
 from kschedx.model.api.workloads.job import Job
 from kschedx.model.api.workloads.workload import Scalable, Workload
-from kschedx.model.cluster.nodes.pools import pools_of
-from kschedx.model.cluster.scheduling.placement import ZONE
 from kschedx.model.cluster.wording.references import ObjectIdentity, ObjectName
 from kschedx.model.cluster.workloads.budgets import (
     BudgetIndex,
-    budget_health,
     format_budget_limit,
     never_allows_eviction,
     new_or_changed_budgets,
 )
-from kschedx.model.cluster.workloads.ownership import Owner, is_one_per_node, owner_of, replicas_of
+from kschedx.model.cluster.workloads.ownership import Owner, owner_of, replicas_of
 from kschedx.model.cluster.workloads.scalers import scaler_of
 from kschedx.model.snapshot.snapshot import Snapshot, key_of
-from kschedx.replay.simulate.control_plane import ControlPlane
 from kschedx.rows.row import Label, Row
-
-MAX_DRAINED_NODES: Final = 10
-"""The number of nodes that are drained for each budget, besides one of each other pool and zone.
-
-Nodes are tried in order of how many of the budget's pods they run, the most first.
-"""
-_DRAIN_OPTIONS: Final = DrainOptions(ignore_daemonsets=True, delete_emptydir_data=True, force=True)
-"""The flags of the simulated drains. With them, kubectl itself refuses no pod."""
 
 
 class _Budget(Record):
@@ -109,10 +90,10 @@ def detect(change: ChangeResult) -> Iterator[Issue]:
         return iter(())
     origins = list(_budgets_over_jobs(change, written))
     doubts: list[Doubt] = []
-    drains_after = _Drains(
+    drains_after = BudgetDrains(
         plane, lambda: change.worst_run.result.snapshot, is_audit=bool(options.audit)
     )
-    drains_before = _Drains(plane, lambda: change.before)
+    drains_before = BudgetDrains(plane, lambda: change.before)
     for key, budget in sorted(_budgets_to_check(change, written).items()):
         # What a budget blocked before the change is not reported, except with
         # `reports_existing_problems`.
@@ -136,11 +117,27 @@ def detect(change: ChangeResult) -> Iterator[Issue]:
             if not options.audit:  # that has one doubt about room for all budgets
                 doubts += _doubts_about_room(budget, drains_after, change.before)
             continue
-        origin = next(_blocked_nodes(budget, drains_after), None)
-        if origin and not (old and drains_before.blocked(old, old_pod_count)):
+        drained = _newly_blocked(budget, drains_after, old, drains_before)
+        if drained.blocked:
+            origin = _describe_blocked_nodes(budget, drained.blocked, drains_after)
             origins.append(_with_shared_cause(origin) if options.audit else origin)
+        elif drained.untried:
+            doubts.append(_doubt_about_untried_nodes(budget, drained.untried))
     risks = (Risk.of(RiskCode.BLOCKS_DRAIN, RiskTopic.BLOCKS_DRAIN, origin) for origin in origins)
     return iter((*risks, *doubts))
+
+
+def _newly_blocked(
+    budget: _Budget, after: BudgetDrains, old: PodDisruptionBudget | None, before: BudgetDrains
+) -> DrainedNodes:
+    """Drain the nodes of a budget. The result is empty if its `old` version blocked one too."""
+    if any(target.difference == CHANGED for target in budget.targets):
+        return DrainedNodes({}, [])  # the nodes of the pods are known only after the rollout
+    drained = after.drain_each(budget.item, budget.pods)
+    may_block = drained.blocked or drained.untried
+    if may_block and old and before.drain_each(old, before.count_pods(key_of(old))).blocked:
+        return DrainedNodes({}, [])
+    return drained
 
 
 def _with_shared_cause(origin: RiskOrigin) -> RiskOrigin:
@@ -154,7 +151,7 @@ def _with_shared_cause(origin: RiskOrigin) -> RiskOrigin:
     )
 
 
-def _doubts_about_room(budget: _Budget, drains: _Drains, cluster: Snapshot) -> Iterator[Doubt]:
+def _doubts_about_room(budget: _Budget, drains: BudgetDrains, cluster: Snapshot) -> Iterator[Doubt]:
     """Yield `room` if a drain goes on only once an evicted pod of the budget runs elsewhere."""
     if drains.pods_over_allowance(budget.item, budget.pods):
         from kschedx.changes.detection.unseen_places import later_room_doubt
@@ -253,14 +250,22 @@ def _pod_of_job(job: Workload) -> Pod:
     return replace(pod, metadata=replace(pod.metadata, labels=labels))
 
 
-def _blocked_nodes(budget: _Budget, drains: _Drains) -> Iterator[RiskOrigin]:
-    """Yield at most one report, on all nodes whose drain this budget blocks."""
-    if any(target.difference == CHANGED for target in budget.targets):
-        return  # the nodes of the pods are known only after the rollout
+def _doubt_about_untried_nodes(budget: _Budget, nodes: Sequence[str]) -> Doubt:
+    origin = RiskOrigin(
+        budget.subject,
+        f"{ObjectName.of(budget.item)} may block the drain of {join_few_names(sorted(nodes))}",
+        "room for its pods is short, and they run on too many nodes to drain each",
+        (Row(Label.NOTE, "kschedx simulate-drain --each simulates the drain of every node"),),
+        about=f"nodes {budget.item.name}",
+    )
+    return Doubt.of(origin, is_about_outcome=False)
+
+
+def _describe_blocked_nodes(
+    budget: _Budget, blocked: Mapping[str, Sequence[BlockedPod]], drains: BudgetDrains
+) -> RiskOrigin:
+    """Return one report on all nodes whose drain this budget blocks."""
     pods_by_node = drains.pods_over_allowance(budget.item, budget.pods)
-    blocked = drains.blocked(budget.item, budget.pods)
-    if not blocked:
-        return
     worst_node = max(blocked, key=lambda node: (len(blocked[node]), node))
     lines = [
         f"{node}: {format_part_of_total(len(staying_pods), pods_by_node[node], 'pod')} "
@@ -270,7 +275,7 @@ def _blocked_nodes(budget: _Budget, drains: _Drains) -> Iterator[RiskOrigin]:
     summary = drains.summaries[worst_node]
     reasons = blocked[worst_node][0].message, *drains.run(worst_node).held_by
     nodes = join_few_names([worst_node, *sorted(blocked.keys() - {worst_node})])
-    yield RiskOrigin(
+    return RiskOrigin(
         budget.subject,
         f"{budget.subject} would block the drain of {nodes}",
         summary.cause,
@@ -279,7 +284,7 @@ def _blocked_nodes(budget: _Budget, drains: _Drains) -> Iterator[RiskOrigin]:
             *(Row(Label.WHY, reason, is_detail=True) for reason in reasons),
             *(Row(Label.NODES, line, is_detail=True) for line in lines),
         ),
-        facts=UndrainableNode(worst_node, _DRAIN_OPTIONS.flags),
+        facts=UndrainableNode(worst_node, DRAIN_OPTIONS.flags),
         suspect_fields=budget.suspect_fields,
         about=f"nodes {budget.item.name}",
         amount=len(blocked),
@@ -336,79 +341,3 @@ def _at_autoscaler_minimum(target: Target, cluster: Snapshot) -> Object:
 
 def _is_smaller(target: Target) -> bool:
     return target.before is not None and replicas_of(target.item) < replicas_of(target.before)
-
-
-class _Drains:
-    """Simulates and caches the drains of single nodes in one state of the cluster.
-
-    `cluster` returns that state. It is a function, so that the snapshot is built only if needed.
-    An audit has all budgets of a cluster. So it drains only one node for each, and only if the
-    budget allows no eviction at all.
-    """
-
-    def __init__(
-        self, plane: ControlPlane, cluster: Callable[[], Snapshot], *, is_audit: bool = False
-    ) -> None:
-        self._is_audit = is_audit
-        self._plane = plane
-        self._cluster = cluster
-        self._runs: dict[str, DrainRun] = {}
-        self.summaries: dict[str, Summary] = {}
-        """For each node whose drain is sure to get stuck, the explanation of `simulate-drain`."""
-
-    def count_pods(self, key: str) -> int:
-        """Return the number of active pods that the budget "namespace/name" covers."""
-        state = self._plane.initial_state(self._cluster())
-        return sum(live.active for live in state.pods_of_budget(key))
-
-    def pods_over_allowance(self, budget: PodDisruptionBudget, wanted: int) -> Counter[str]:
-        """Count a budget's pods on each node that has more of them than may be evicted at once.
-
-        `wanted` is the total number of replicas that the budget covers.
-        """
-        state = self._plane.initial_state(self._cluster())
-        pods = [live for live in state.pods_of_budget(key_of(budget)) if live.node and live.active]
-        allowed = budget_health(
-            budget.spec, sum(live.ready for live in pods), wanted
-        ).disruptions_allowed
-        if any(
-            is_one_per_node(live.pod) or len(state.budgets.covering(live.pod)) > 1 for live in pods
-        ):
-            # With a pod of a DaemonSet or one under two budgets, the API server may refuse an
-            # eviction whatever the numbers say.
-            allowed = 0
-        nodes = state.cluster.nodes  # a pod can outlive its node
-        pods_by_node = Counter(live.node for live in pods if live.node in nodes)
-        if self._is_audit:
-            return Counter(dict([] if allowed else sorted(pods_by_node.items())[:1]))
-        return Counter({node: count for node, count in pods_by_node.items() if count > allowed})
-
-    def blocked(self, budget: PodDisruptionBudget, wanted: int) -> dict[str, list[BlockedPod]]:
-        """Return the nodes whose drains a budget blocks, each with the pods that stay."""
-        pods_by_node = self.pods_over_allowance(budget, wanted)
-        blocked = {}
-        fullest_first = sorted(pods_by_node, key=lambda node: (-pods_by_node[node], node))
-        # Nodes of one pool and zone have the same places to go, so the fullest stands for the rest.
-        fullest_of_group: dict[tuple[str, str], str] = {}
-        if len(fullest_first) > MAX_DRAINED_NODES:
-            cluster = self._plane.initial_state(self._cluster()).cluster
-            for name in fullest_first:
-                zone = cluster.nodes[name].node.labels.get(ZONE, "")
-                fullest_of_group.setdefault((pools_of(cluster).by_node[name].name, zone), name)
-        for node in dict.fromkeys((*fullest_first[:MAX_DRAINED_NODES], *fullest_of_group.values())):
-            staying_pods = [pod for pod in self.run(node).blocked if key_of(budget) in pod.budgets]
-            # `run` has given the node a summary only if its drain is sure to get stuck.
-            if staying_pods and node in self.summaries:
-                blocked[node] = staying_pods
-        return blocked
-
-    def run(self, node: str) -> DrainRun:
-        """Return the simulated drain of a node. If it is sure to get stuck, add to `summaries`."""
-        if node not in self._runs:
-            simulated = Maintenance(
-                self._plane, self._cluster(), (node,), _DRAIN_OPTIONS
-            ).simulate()
-            run = self._runs[node] = describe_drain(simulated)
-            if run.outcome is ChangeOutcome.STUCK and not may_all_budgets_be_lifted(simulated):
-                self.summaries[node] = blocked_summary(simulated, certain=True)
-        return self._runs[node]
