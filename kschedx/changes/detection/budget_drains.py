@@ -32,7 +32,7 @@ from kschedx.replay.simulate.placing import find_node_with_alternatives
 
 DRAIN_OPTIONS: Final = DrainOptions(ignore_daemonsets=True, delete_emptydir_data=True, force=True)
 """The flags of the simulated drains. With them, kubectl itself refuses no pod."""
-_WORK_PER_BUDGET: Final = 4
+_WORK_PER_BUDGET: Final = 2
 """The multiple of `MAX_EXTRA_WORK` after which only nodes of a new kind are drained."""
 
 
