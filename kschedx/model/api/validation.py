@@ -79,6 +79,12 @@ class InvalidField(Record):
     """
     is_certain: bool = True
     """Whether the refusal is known. If not, `why` says what it depends on."""
+    has_exception: bool = False
+    """Whether the server accepts the value in a rare state that the input does not show.
+
+    `why` names that state. The refusal is so likely that it fails the change like a certain one,
+    but the answer says that it "may" happen.
+    """
     needs_recreation: bool = False
     """Whether the value is valid, but only for a new object."""
     fault: ValidationFault = ValidationFault.COMBINATION

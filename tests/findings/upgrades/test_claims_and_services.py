@@ -10,7 +10,7 @@ from tests.case_files import FIXTURES
 from tests.findings.sets import document, workload
 from tests.findings.upgrades.objects import HELM, REFUSED, claims, db, managed, rolling
 from tests.judges.live.record_updates import VIEWS, verdicts
-from tests.questions import check_without_fixes
+from tests.questions import ask, check_without_fixes
 
 RECORD = FIXTURES / "upgrades" / "claims-and-services-1.34.json.gz"
 WEB = workload("Deployment", "web", 0, "1")
@@ -24,8 +24,9 @@ def test_verdicts_are_those_of_the_api_server(side, view, tmp_path):
     with check_without_fixes():
         counts = Counter(verdicts(recorded, view, tmp_path).values())
 
-    # The limits that docs/reference/manifests.md names.
-    assert counts["false error"] == (view == "base")
+    assert counts["false error"] == 0
+    # One claim is lowered after a failed expansion, which its base does not show.
+    assert counts["excepted"] == (view == "base")
     assert counts["false pass"] == 0
     assert not counts["not checked"] or view in ("older snapshot", "base")
 
@@ -56,6 +57,38 @@ def test_claim_grows_if_the_same_change_allows_expansion(shop):
 
     assert shop.rules(claim("2Gi") + WEB) == REFUSED
     assert shop.rules(disk(allowVolumeExpansion=True) + claim("2Gi") + WEB) == []
+
+
+@pytest.mark.parametrize(
+    ("version", "exception"),
+    [
+        ("1.31", "3Gi was never applied"),
+        ("1.32", "3Gi was never applied or the volume is still smaller than 2Gi"),
+    ],
+)
+def test_smaller_claim_than_in_the_base_fails_and_names_its_exception(tmp_path, version, exception):
+    new, base = tmp_path / "new.yaml", tmp_path / "base.yaml"
+    new.write_text(claim("2Gi") + WEB)
+    base.write_text(claim("3Gi") + WEB)
+
+    said = ask(
+        "check", str(new), f"--base={base}", "--no-cluster", f"--k8s-version={version}", "-ojson"
+    )
+
+    report = json.loads(said.out)
+    [finding] = report["findings"]
+    assert said.code == 1
+    assert finding["message"].startswith("the API server may refuse PersistentVolumeClaim")
+    assert finding["message"].endswith(f"cannot shrink from 3Gi to 2Gi, unless {exception}")
+    assert finding["fix"]["message"] == "Add a claim with another name and copy the data"
+    assert [risk["isCertain"] for risk in report["assessment"]["risks"]] == [False]
+
+
+@pytest.mark.parametrize(("capacity", "rules"), [("1Gi", []), ("2Gi", REFUSED), ("3Gi", REFUSED)])
+def test_cluster_settles_whether_a_request_can_be_lowered(shop, capacity, rules):
+    shop.has(disk(), claim("3Gi", phase="Bound", capacity={"storage": capacity}))
+
+    assert shop.rules(claim("2Gi") + WEB, base=claim("3Gi") + WEB) == rules
 
 
 def test_claim_cannot_grow_beyond_a_quota(shop):

@@ -151,7 +151,10 @@ class WithDefaultClass(ControlPlane):
 
 
 def verdicts(recorded, view, folder):
-    """For each object: right, not checked, false pass or false error."""
+    """For each object: right, not checked, false pass, false error or excepted.
+
+    An accepted object is "excepted" if its error says "may", and names when it is accepted.
+    """
     stored = recorded["stored"]
     if view == "base":
         names = {of_base["metadata"]["name"] for of_base in recorded["base"]}
@@ -186,14 +189,17 @@ def verdicts(recorded, view, folder):
     ]
     with contextlib.redirect_stdout(io.StringIO()) as out:
         run(["check", str(new), *source, *options])
-    rules = {}
+    rules, certain = {}, set()
     for finding in json.loads(out.getvalue())["findings"]:
         rules.setdefault(finding["object"]["name"], set()).add(finding["rule"])
+        if finding["rule"] == "immutable-field" and "may refuse" not in finding["message"]:
+            certain.add(finding["object"]["name"])
     told = {}
     for name in (of_new["metadata"]["name"] for of_new in recorded["new"]):
         found, accepted = rules.get(name, ()), name in recorded["accepted"]
         if "immutable-field" in found:
-            told[name] = "false error" if accepted else "right"
+            error = "false error" if name in certain else "excepted"
+            told[name] = error if accepted else "right"
         else:
             told[name] = "not checked" if found else "right" if accepted else "false pass"
     return told

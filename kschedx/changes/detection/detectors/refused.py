@@ -12,6 +12,7 @@ from kschedx.base.record import replace
 from kschedx.base.words import join_few_names
 from kschedx.changes.deploy.request import RefusedPodError, RefusedWriteError
 from kschedx.changes.detection import suspects
+from kschedx.changes.detection.facts import RefusedChange
 from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.scenarios.drain.kubectl import NEEDED_OPTION
 from kschedx.changes.verdicts.origin import RiskOrigin
@@ -119,9 +120,10 @@ def risk_of_refusal(topic: RiskTopic, origin: RiskOrigin) -> Risk:
     risk = Risk.of(code, topic, origin)
     refused_fields = ((origin.object, origin.about),)
     # Whether an unknown field is refused depends on how the manifest is applied.
-    return replace(
-        risk, is_certain=topic is not RiskTopic.UNKNOWN_FIELD, refused_fields=refused_fields
-    )
+    is_certain = topic is not RiskTopic.UNKNOWN_FIELD
+    if isinstance(origin.facts, RefusedChange) and origin.facts.refused_field.has_exception:
+        is_certain = False
+    return replace(risk, is_certain=is_certain, refused_fields=refused_fields)
 
 
 def _still_changed_rows(writes: Sequence[Write]) -> Iterator[Row]:

@@ -19,7 +19,7 @@ from kschedx.changes.detection.refusals.fields import (
     unserved_manifests,
 )
 from kschedx.changes.verdicts.origin import Grounds, RiskOrigin
-from kschedx.changes.verdicts.risk import Doubt, DoubtCode, Obstacle, RiskTopic
+from kschedx.changes.verdicts.risk import Doubt, DoubtCode, Obstacle, RiskTopic, certainty_verb
 from kschedx.model.api.served_kinds import served_kinds
 from kschedx.model.api.validation import InvalidField
 from kschedx.model.cluster.wording.references import ObjectName
@@ -35,7 +35,8 @@ def refusals_in(plan: ApplyPlan) -> Iterator[Obstacle]:
     for name, invalid in invalid_fields(plan):
         yield RiskTopic.INVALID_VALUE, _refusal_origin(name, invalid)
     for name, refused in refused_fields(plan):
-        origin = replace(_refusal_origin(name, refused), facts=RefusedChange(refused))
+        verb = certainty_verb(is_certain=not refused.has_exception)
+        origin = replace(_refusal_origin(name, refused, verb), facts=RefusedChange(refused))
         yield RiskTopic.IMMUTABLE_FIELD, origin
     for name, write in plan.sync.writes.items():
         for unknown in write.validation.ignored_by_server:

@@ -109,11 +109,7 @@ def _refused_resize(
             SIZE_FIELD, f"cannot be changed {sizes} while the claim is not bound", remedy
         )
     elif new_size < old_size:
-        # Since 1.32, RecoverVolumeExpansionFailure is on by default. It lets a user lower the
-        # request again, as long as it stays above the size that the volume really has.
-        can_recover = admission.release.is_at_least(32)
-        if not (can_recover and 0 < storage_nano(old.status.capacity) < new_size):
-            yield InvalidField(SIZE_FIELD, f"cannot shrink {sizes}", NEW_CLAIM_ADVICE)
+        yield from _refused_shrinking(old, new, sizes, admission, is_manifest=is_manifest)
     elif storage_class is None:
         if class_name:
             is_certain = snapshot.was_read(StorageClass)  # else the input just lacks the classes
@@ -129,6 +125,30 @@ def _refused_resize(
         yield InvalidField(SIZE_FIELD, why, NEW_CLAIM_ADVICE, is_certain=is_certain)
     else:
         yield from _refused_expansion(storage_class, class_name, sizes, admission)
+
+
+def _refused_shrinking(
+    old: PersistentVolumeClaim,
+    new: PersistentVolumeClaim,
+    sizes: str,
+    admission: Admission,
+    *,
+    is_manifest: bool,
+) -> Iterator[InvalidField]:
+    """Yield the refusal of a lower request, unless it only takes back a failed expansion."""
+    # Since 1.32, RecoverVolumeExpansionFailure is on by default. It lets a user lower the request
+    # again, as long as it stays above the size that the volume really has.
+    can_recover = admission.release.is_at_least(32)
+    requests = new.spec.resources.requests
+    why = f"cannot shrink {sizes}"
+    if is_manifest:
+        # A manifest shows neither the size of the volume, nor whether the server has accepted it.
+        why += f", unless {old.spec.resources.requests['storage']} was never applied"
+        if can_recover:
+            why += f" or the volume is still smaller than {requests['storage']}"
+        yield InvalidField(SIZE_FIELD, why, NEW_CLAIM_ADVICE, has_exception=True)
+    elif not (can_recover and 0 < storage_nano(old.status.capacity) < storage_nano(requests)):
+        yield InvalidField(SIZE_FIELD, why, NEW_CLAIM_ADVICE)
 
 
 def _refused_expansion(
