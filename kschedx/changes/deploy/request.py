@@ -6,6 +6,8 @@ checked. Writes are kept apart by whether the simulation tracks their objects, a
 Deployments, or does not, as with Secrets and Ingresses.
 """
 
+from collections import Counter
+
 from kschedx.base.errors import KschedxError
 from kschedx.base.nested_values import value_at
 from kschedx.base.record import Record, field
@@ -103,6 +105,8 @@ class Request(Record):
     refused_writes: list[Refused] = field(default_factory=list)
     pods_given_config: list[str] = field(default_factory=list)
     """The keys of the pods that have waited for a ConfigMap, Secret or key which is written."""
+    new_configs: Counter[tuple[str, str]] = field(default_factory=Counter)
+    """How many ConfigMaps and Secrets the command may have created, by kind and namespace."""
     written_configs: dict[tuple[str, str, str], ConfigContents] = field(default_factory=dict)
     """What the command leaves of ConfigMaps and Secrets, by kind, namespace and name."""
     deleted_owners: list[DeletedOwner] = field(default_factory=list)

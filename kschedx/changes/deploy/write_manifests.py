@@ -6,6 +6,7 @@ the kind, as it does Deployments, the write later takes effect in the simulated 
 kinds, only what pods depend on is noted, such as the keys of a Secret.
 """
 
+from collections import Counter
 from collections.abc import Collection, Iterator, Mapping
 from typing import Any, Final
 
@@ -113,7 +114,7 @@ class WriteManifests(ChangingCommand, kw_only=True):
 
         role = self._note_and_get_role(named, server)
         is_new = creates or not (exists or write.name in self.last_applied)
-        for message, subject in self._possible_refusals(write, server, is_new=is_new):
+        for message, subject in self._possible_refusals(write, server, request, is_new=is_new):
             request.add_doubt(message, DoubtCode.MAY_BE_REFUSED, subject=subject)
         treatments = FieldTreatments(write, server.initial, is_device_claim(named.kind))
         request.doubts.extend(treatments.doubts())
@@ -174,7 +175,7 @@ class WriteManifests(ChangingCommand, kw_only=True):
             request.written_configs[address] = contents_after(write, before, replaces=replaces)
 
     def _possible_refusals(
-        self, write: Write, server: ScriptServer, *, is_new: bool
+        self, write: Write, server: ScriptServer, request: Request, *, is_new: bool
     ) -> Iterator[tuple[str, DoubtSubject]]:
         """Yield a clause and a subject for each reason why the real server may refuse the write."""
         method = self.method
@@ -185,11 +186,10 @@ class WriteManifests(ChangingCommand, kw_only=True):
             clause = f"the script's own change of {write.name} may be a conflict for {tool.name}"
             yield clause, Uncertainty.CONFLICT.of(write.name)
         # A dry run on the real server cannot see the script's own edits, but it settles the rest.
-        if write.dry_run.is_accepted:
-            return
-        yield from describe_unusual_node_ports(write)
+        if not write.dry_run.is_accepted:
+            yield from describe_unusual_node_ports(write)
         if write.name.kind in CONFIG_KINDS and is_new:
-            yield from describe_full_quotas(write.name, server.snapshot)
+            yield from count_against_quotas(write, server.snapshot, request.new_configs)
 
 
 def _note_link_end(write: Write, request: Request) -> None:
@@ -211,24 +211,49 @@ def _unchecked_security_level(named: RequestedObject, write: Write, server: Scri
     return level.name if level else ""
 
 
-def describe_full_quotas(name: ObjectName, cluster: Snapshot) -> Iterator[tuple[str, DoubtSubject]]:
+def count_against_quotas(
+    write: Write, cluster: Snapshot, new_configs: Counter[tuple[str, str]]
+) -> list[tuple[str, DoubtSubject]]:
+    """Count a ConfigMap or Secret that may be new, and describe each quota that may refuse it.
+
+    `new_configs` has the number of such objects in the same apply so far, by kind and namespace.
+    """
+    kind_and_namespace = write.name.as_tuple[:2]
+    earlier = new_configs[kind_and_namespace]
+    new_configs[kind_and_namespace] += 1
+    if write.dry_run.is_accepted and not earlier:  # a dry run sees each object alone
+        return []
+    return list(describe_full_quotas(write.name, cluster, earlier))
+
+
+def describe_full_quotas(
+    name: ObjectName, cluster: Snapshot, earlier: int = 0
+) -> Iterator[tuple[str, DoubtSubject]]:
     """Yield a clause and a subject for each quota that may refuse a new ConfigMap or Secret.
 
     These kinds are not read, so their number is taken from the quota's status, plus those that the
-    script has written.
+    script has written, plus the `earlier` ones that the same apply may create first.
     """
     plural = f"{name.kind.lower()}s"
     kind_and_namespace = name.as_tuple[:2]
-    written = sum(address[:2] == kind_and_namespace for address in cluster.written_configs)
+    written = earlier + sum(
+        address[:2] == kind_and_namespace for address in cluster.written_configs
+    )
+    for quota, resource in quotas_on_number(name, cluster):
+        used = quota.status.used.get(resource)
+        limit = quota.spec.hard[resource]
+        if used is None or to_whole_units(used) + written >= to_whole_units(limit):
+            clause = f"ResourceQuota {quota.name} may refuse {name}: it allows {limit} {plural}"
+            yield clause, Uncertainty.QUOTA.of(name, quota.name, limit)
+
+
+def quotas_on_number(name: ObjectName, cluster: Snapshot) -> Iterator[tuple[ResourceQuota, str]]:
+    """Yield each quota that counts this ConfigMap or Secret, with the resource that it limits."""
+    plural = f"{name.kind.lower()}s"
     for quota in cluster.in_namespace(ResourceQuota, name.namespace).values():
         for resource in (plural, f"count/{plural}"):
-            if resource not in quota.spec.hard:
-                continue
-            used = quota.status.used.get(resource)
-            limit = quota.spec.hard[resource]
-            if used is None or to_whole_units(used) + written >= to_whole_units(limit):
-                clause = f"ResourceQuota {quota.name} may refuse {name}: it allows {limit} {plural}"
-                yield clause, Uncertainty.QUOTA.of(name, quota.name, limit)
+            if resource in quota.spec.hard:
+                yield quota, resource
 
 
 def describe_unusual_node_ports(write: Write) -> Iterator[tuple[str, DoubtSubject]]:

@@ -19,10 +19,9 @@ from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.policy import ResourceQuota
 from kschedx.model.api.storage import PersistentVolumeClaim
+from kschedx.model.cluster.admission.new_claims import first_claim_refusal
 from kschedx.model.cluster.admission.pod_creation import CreationRefusal, creation_refusals
 from kschedx.model.cluster.admission.quotas import (
-    QuotaRefusal,
-    ephemeral_claim_refusals,
     quota_refusals,
 )
 from kschedx.model.cluster.startup.start_obstacles import StartObstacle
@@ -149,8 +148,8 @@ class NextPod(Record, dict=True):
         return world.webhooks.permanent_refusal(pod.pod, world.snapshot)
 
     @cached_property
-    def claim_refusal(self) -> QuotaRefusal | None:
-        """Why a quota would not allow the claim of an ephemeral volume; None if all are allowed."""
+    def claim_refusal(self) -> CreationRefusal | None:
+        """Why the claim of an ephemeral volume would be refused; None if all are allowed."""
         pod = self.pod.pod
         if not any(volume.ephemeral for volume in pod.spec.volumes):
             return None
@@ -160,7 +159,7 @@ class NextPod(Record, dict=True):
         freed = {key_of(claim) for live in deleted_pods for claim in ephemeral_claims(live.pod)}
         freed &= snapshot.all(PersistentVolumeClaim).keys()
         snapshot = snapshot.without_object(PersistentVolumeClaim, *freed) if freed else snapshot
-        return next(ephemeral_claim_refusals(pod, snapshot), None)
+        return first_claim_refusal(list(ephemeral_claims(pod)), snapshot)
 
     @property
     def any_refusal(self) -> CreationRefusal | None:

@@ -4,6 +4,7 @@ For example, a manifest has a kind that may change pods, or a quota may be too f
 Secret. A command of a script has the same doubts in its request.
 """
 
+from collections import Counter
 from collections.abc import Iterator
 from typing import Final
 
@@ -14,7 +15,11 @@ from kschedx.changes.deploy.kind_roles import KindRole, may_intercept_pod_reques
 from kschedx.changes.deploy.manifests.plan import ApplyPlan
 from kschedx.changes.deploy.manifests.simulated import SimulatedApply
 from kschedx.changes.deploy.node_pool_edits import only_widens_node_pool
-from kschedx.changes.deploy.write_manifests import describe_full_quotas, describe_unusual_node_ports
+from kschedx.changes.deploy.write_manifests import (
+    count_against_quotas,
+    describe_unusual_node_ports,
+    quotas_on_number,
+)
 from kschedx.changes.detection import suspects
 from kschedx.changes.detection.detectors.unchecked_pods import not_checked_origin
 from kschedx.changes.detection.refusals.adoption import adoption_doubts
@@ -57,22 +62,23 @@ def doubts_about_writes(plan: ApplyPlan) -> Iterator[Doubt]:
         origin = RiskOrigin(without_api_group(doubt.objects[0]), doubt.message, about="effect")
         yield replace(doubt, is_about_outcome=False).with_origin(origin)
     yield from adoption_doubts(plan)
+    new_configs = Counter[tuple[str, str]]()
     for write in plan.sync.writes.values():
         if not write.validation.problems:
-            yield from _doubts_about_accepted_write(write, plan)
+            yield from _doubts_about_accepted_write(write, plan, new_configs)
 
 
-def _doubts_about_accepted_write(write: Write, plan: ApplyPlan) -> Iterator[Doubt]:
+def _doubts_about_accepted_write(
+    write: Write, plan: ApplyPlan, new_configs: Counter[tuple[str, str]]
+) -> Iterator[Doubt]:
     """Yield the doubts that a script's command has too: on node ports, quotas and NodePools."""
-    cluster = plan.before
     name = without_api_group(write.name)
-    if not write.dry_run.is_accepted:
-        refusals = list(describe_unusual_node_ports(write))
-        if _may_create_config(write, cluster):
-            refusals += describe_full_quotas(name, cluster)
-        for clause, _ in refusals[:1]:
-            origin = RiskOrigin(name, f"the API server may refuse {name}", clause, about="limits")
-            yield Doubt.of(origin, DoubtCode.MAY_BE_REFUSED)
+    refusals = [] if write.dry_run.is_accepted else list(describe_unusual_node_ports(write))
+    if _may_create_config(write, plan.before):
+        refusals += count_against_quotas(write, plan.before, new_configs)
+    for clause, _ in refusals[:1]:
+        origin = RiskOrigin(name, f"the API server may refuse {name}", clause, about="limits")
+        yield Doubt.of(origin, DoubtCode.MAY_BE_REFUSED)
     if isinstance(write.after.typed_object, NodePool) and _may_lose_nodes(write, plan):
         why = "Karpenter may replace its nodes or add fewer, which is not simulated"
         origin = not_checked_origin(name, why, "effect")
@@ -100,8 +106,8 @@ def _may_create_config(write: Write, cluster: Snapshot) -> bool:
         return False
     if write.before.document or write.last_applied is not None:
         return False
-    # Most namespaces have no full quota, so the pods are searched only if there is one.
-    return any(describe_full_quotas(write.name, cluster)) and (
+    # Most namespaces have no quota on their number, so the pods are searched only if there is one.
+    return any(quotas_on_number(write.name, cluster)) and (
         RequiredObject(kind, name) not in required_by_ready_pods(cluster, namespace)
     )
 

@@ -8,6 +8,7 @@ it.
 """
 
 from collections.abc import Iterable, Iterator
+from itertools import chain
 from typing import Final, Self
 
 from kschedx.base.similar import likely_intended_name
@@ -41,14 +42,16 @@ from kschedx.model.api.storage import (
     StorageClass,
 )
 from kschedx.model.api.workloads.workload import Workload
+from kschedx.model.cluster.admission.new_claims import claim_limit_refusals
+from kschedx.model.cluster.admission.pod_creation import CreationRefusal
 from kschedx.model.cluster.admission.quotas import (
     QuotaRefusal,
-    claim_refusals,
-    ephemeral_claim_refusals,
+    claims_from_templates,
+    new_claim_refusals,
 )
 from kschedx.model.cluster.clock import format_roughly
 from kschedx.model.cluster.status.needs import Need
-from kschedx.model.cluster.storage.claims import storage_class_name, volume_of
+from kschedx.model.cluster.storage.claims import ephemeral_claims, storage_class_name, volume_of
 from kschedx.model.cluster.storage.storage_classes import usable_classes
 from kschedx.model.cluster.workloads.ownership import template_owner
 from kschedx.model.cluster.workloads.workload_progress import (
@@ -110,6 +113,8 @@ class ClaimMissing(ClassDiagnosis):
         text = f"its claim {self.claim_name} does not exist"
         if self.quota:
             return f"{text}, and ResourceQuota {self.quota} forbids it"
+        if refusal := missing_claim_limit_refusal(self.claim, evidence):
+            return f"{text}, and LimitRange {refusal.object_name} forbids it"
         return text
 
     def shared_reason(self, evidence: Evidence) -> str:
@@ -121,6 +126,8 @@ class ClaimMissing(ClassDiagnosis):
         if self.quota:
             _, usage = next(_full_quotas(self.claim, evidence))
             yield Row(Label.QUOTA, usage)
+        elif refusal := missing_claim_limit_refusal(self.claim, evidence):
+            yield Row(Label.LIMIT, refusal.message)
         elif self.creator:
             need = controller_need(evidence)
             late = (
@@ -152,7 +159,7 @@ class ClaimMissing(ClassDiagnosis):
                 yield Row(Label.FOUND, f"{noun_and_names('claim', names)} in its namespace")
 
     def needs(self, evidence: Evidence) -> Iterator[Need]:
-        if self.quota:
+        if self._is_refused(evidence):
             return
         if self.creator:
             yield controller_need(evidence, certain=self.is_ephemeral and evidence.has_no_events)
@@ -161,11 +168,14 @@ class ClaimMissing(ClassDiagnosis):
 
     def outlook(self, evidence: Evidence) -> Outlook | None:
         is_misspelt = not self.creator and self.similar_claim_name(evidence)
-        if self.quota or is_misspelt or controller_need(evidence).is_overdue:
+        if self._is_refused(evidence) or is_misspelt or controller_need(evidence).is_overdue:
             return STAYS
         return waiting_outlook(
             f"{self.creator} creates the claim" if self.creator else "the claim exists"
         )
+
+    def _is_refused(self, evidence: Evidence) -> bool:
+        return bool(self.quota or missing_claim_limit_refusal(self.claim, evidence))
 
     @property
     def is_ephemeral(self) -> bool:
@@ -191,15 +201,24 @@ class ClaimMissing(ClassDiagnosis):
 
 
 def missing_claim_refusals(claim: str, evidence: Evidence) -> Iterator[QuotaRefusal]:
-    """Yield why quotas refuse the pod's missing claims, if their size and class are known.
+    """Yield why quotas refuse the pod's missing claims, if their size and class are known."""
+    for claims in _claims_from_templates(claim, evidence):
+        yield from new_claim_refusals(claims, evidence.snapshot)
 
-    They are known for a claim that comes from a template.
-    """
+
+def missing_claim_limit_refusal(claim: str, evidence: Evidence) -> CreationRefusal | None:
+    """Return why a LimitRange refuses a missing claim of the pod; None if none is known to."""
+    claims = list(chain.from_iterable(_claims_from_templates(claim, evidence)))
+    return next(claim_limit_refusals(claims, evidence.snapshot), None)
+
+
+def _claims_from_templates(claim: str, evidence: Evidence) -> Iterator[list[PersistentVolumeClaim]]:
+    """Yield the claims that each controller creates for the pod, which lacks `claim`."""
     pod = evidence.pod
     owner = template_owner(pod, evidence.snapshot)
     if isinstance(owner, Workload) and is_from_template(claim, evidence):
-        yield from claim_refusals(owner, pod.name, evidence.snapshot)
-    yield from ephemeral_claim_refusals(pod, evidence.snapshot)
+        yield claims_from_templates(owner, pod.name)
+    yield list(ephemeral_claims(pod))
 
 
 def _full_quotas(claim: str, evidence: Evidence) -> Iterator[tuple[str, str]]:

@@ -97,6 +97,8 @@ class CreationRefusal(NotCreated, kw_only=True):
     """The object or resource at fault. It tells apart two rejections that have the same `code`."""
     is_certain: bool = True
     """False if the rejection is only likely, such as one reported for an earlier pod."""
+    claim: str = ""
+    """The name of the refused claim, which the pod needs; empty if the pod itself is refused."""
     pod_field: tuple[str, ...] = ()
     """The keys of the field at fault below the pod's spec; empty if the code says which it is."""
     admission_additions: tuple[Addition, ...] = ()

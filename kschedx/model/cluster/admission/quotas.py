@@ -71,8 +71,6 @@ class QuotaRefusal(CreationRefusal, kw_only=True):
     requested_amount: int
     """The amount that the new object needs; 0 if it omits a request or limit that is required."""
     hard: int = 0
-    claim: str = ""
-    """The name of the refused claim; empty for a pod or a ReplicaSet."""
     added_amounts: tuple[int, ...] = ()
     """How much each of `admission_additions`, such as a sidecar, adds to `requested_amount`."""
     is_overdrawn: bool = False
@@ -169,9 +167,7 @@ def next_quota_refusals(
     """
     snapshot = admission.snapshot
     accounting = Accounting.of(admission.release)
-    if item.numbers_pods_in_sequence:
-        # A StatefulSet creates the claims of a pod before the pod.
-        yield from claim_refusals(item, _first_missing_pod_name(item, pods), snapshot)
+    yield from new_claim_refusals(claims_of_next_pod(item, pods), snapshot)
     unfinished = [pod for pod in pods_in_namespace(snapshot, item.namespace) if not pod.terminal]
     others = (PodView.of(pod, accounting) for pod in unfinished)
     overdue = _overdue_pod_keys([pod for pod in unfinished if pod.terminating], snapshot)
@@ -286,13 +282,20 @@ def quota_exceeded(
         yield replace(refusal, clause=clause, hard=hard, is_overdrawn=used > hard)
 
 
-def claim_refusals(item: Workload, pod_name: str, snapshot: Snapshot) -> Iterator[QuotaRefusal]:
-    """Yield the reasons why quotas reject the claims that a StatefulSet creates for a pod."""
+def claims_from_templates(item: Workload, pod_name: str) -> list[PersistentVolumeClaim]:
+    """Return the claims that a StatefulSet creates for a pod."""
     claims = []
     for template in item.claim_templates:
         metadata = ObjectMeta(name=f"{template.metadata.name}-{pod_name}", namespace=item.namespace)
         claims.append(PersistentVolumeClaim(metadata=metadata, spec=template.spec))
-    return new_claim_refusals(claims, snapshot)
+    return claims
+
+
+def claims_of_next_pod(item: Workload, pods: Sequence[Pod]) -> list[PersistentVolumeClaim]:
+    """Return the claims that a StatefulSet with these pods creates before its next pod."""
+    if not item.numbers_pods_in_sequence:
+        return []
+    return claims_from_templates(item, _first_missing_pod_name(item, pods))
 
 
 def ephemeral_claim_refusals(pod: Pod, snapshot: Snapshot) -> Iterator[QuotaRefusal]:

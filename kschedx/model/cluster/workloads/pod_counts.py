@@ -24,12 +24,17 @@ from kschedx.model.api.workloads.job import CronJob, Job
 from kschedx.model.api.workloads.replicaset import ReplicaSet
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.api.workloads.workload import PodOwner, Workload
+from kschedx.model.cluster.admission.new_claims import claim_limit_refusals
 from kschedx.model.cluster.admission.pod_creation import (
     CreationRefusal,
     NotCreated,
     creation_refusals,
 )
-from kschedx.model.cluster.admission.quotas import QuotaRefusal, next_quota_refusals
+from kschedx.model.cluster.admission.quotas import (
+    QuotaRefusal,
+    claims_of_next_pod,
+    next_quota_refusals,
+)
 from kschedx.model.cluster.admission.reported_refusals import (
     CREATION_REFUSED,
     quota_demands_amounts,
@@ -338,6 +343,7 @@ def _reasons_not_created(
     admission = Admission(snapshot, server)
     replayed = (
         *creation_refusals(next_pod_of(workload, admission), admission, workload),
+        *claim_limit_refusals(claims_of_next_pod(workload, pods), snapshot),
         *next_quota_refusals(workload, pods, admission),
     )
     # With incomplete input the replay may be wrong, so it must agree with the controller's message.

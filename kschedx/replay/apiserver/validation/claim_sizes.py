@@ -13,6 +13,7 @@ from typing import Final
 from kschedx.model.api.policy import ResourceQuota
 from kschedx.model.api.storage import PersistentVolumeClaim, StorageClass
 from kschedx.model.api.validation import InvalidField, RefusalAdvice
+from kschedx.model.cluster.admission.new_claims import violated_size_bounds
 from kschedx.model.cluster.admission.quotas import claim_use, quota_exceeded
 from kschedx.model.cluster.storage.claims import storage_bytes, storage_class_name, storage_nano
 from kschedx.model.cluster.wording.printed_commands import compact_json
@@ -54,14 +55,8 @@ def _limit_and_quota_refusals(claim: PersistentVolumeClaim, admission: Admission
     size = storage_bytes(claim.spec.resources.requests)
     if old is not None and size == storage_bytes(old.spec.resources.requests):
         return
-    for limit_range in admission.limit_ranges.get(claim.namespace, ()):
-        for limit in limit_range.spec.limits:
-            if limit.type != claim.kind_name:
-                continue
-            if size < storage_bytes(limit.min):
-                yield f"LimitRange {limit_range.name} requires at least {limit.min['storage']}"
-            elif size > storage_bytes(limit.max) > 0:  # 0 means that there is no maximum
-                yield f"LimitRange {limit_range.name} allows at most {limit.max['storage']}"
+    for name, bound in violated_size_bounds(claim, admission.snapshot):
+        yield f"LimitRange {name} {bound}"
     yield from _quota_refusals(old, claim, admission)
 
 

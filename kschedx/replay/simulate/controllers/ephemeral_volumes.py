@@ -1,15 +1,17 @@
-"""Simulates how the claims of generic ephemeral volumes are retried after a quota refused them.
+"""Simulates how the claims of generic ephemeral volumes are retried after they were refused.
 
-Such a claim is created together with its pod. If a ResourceQuota refuses the claim, the pod exists
-but stays Pending. This controller creates the claim once the quota has room, for example after a
-rollout has removed an old pod with its claim. It also replaces a claim that somebody deletes.
+Such a claim is created together with its pod. If a ResourceQuota or a LimitRange refuses the claim,
+the pod exists but stays Pending. This controller creates the claim once it is allowed, for example
+after a rollout has removed an old pod with its claim. It also replaces a claim that somebody
+deletes.
 
 Upstream: pkg/controller/volume/ephemeral/controller.go (v1.35.4).
 Differences: a refused claim is created as soon as the quota allows it, without a backoff.
 """
 
 from kschedx.model.api.storage import PersistentVolumeClaim
-from kschedx.model.cluster.admission.quotas import ephemeral_claim_refusals
+from kschedx.model.cluster.admission.new_claims import first_claim_refusal
+from kschedx.model.cluster.storage.claims import ephemeral_claims
 from kschedx.model.snapshot.snapshot import key_of
 from kschedx.replay.simulate.controllers.persistent_volumes import allowed_ephemeral_claims
 from kschedx.replay.simulate.live_pod import LivePod
@@ -42,12 +44,12 @@ class EphemeralVolumeController:
         return key_of(claim) in self._world.initial.snapshot.all(PersistentVolumeClaim)
 
     def _was_refused(self, live: LivePod) -> bool:
-        """Return whether a quota is the reason why the pod lacks a claim.
+        """Return whether a quota or a LimitRange is the reason why the pod lacks a claim.
 
         That is so for any pod that the simulation has created. A pod that existed at the start may
         lack its claim for another reason, which the simulation must not repair.
         """
         initial = self._world.initial
-        return not initial.has_pod(live) or any(
-            ephemeral_claim_refusals(live.pod, initial.snapshot)
-        )
+        if not initial.has_pod(live):
+            return True
+        return first_claim_refusal(list(ephemeral_claims(live.pod)), initial.snapshot) is not None

@@ -39,7 +39,7 @@ from kschedx.model.api.storage import (
     StorageClass,
     VolumeNodeAffinity,
 )
-from kschedx.model.cluster.admission.quotas import new_claim_refusals
+from kschedx.model.cluster.admission.new_claims import first_claim_refusal
 from kschedx.model.cluster.scheduling.placement import ZONE
 from kschedx.model.cluster.storage.claims import (
     VolumeMatcher,
@@ -258,11 +258,11 @@ def provisioners_of(pod: Pod, snapshot: Snapshot) -> Iterator[str]:
 def allowed_ephemeral_claims(pod: Pod, snapshot: Snapshot) -> list[PersistentVolumeClaim]:
     """Return the claims that can be created now for a pod's ephemeral volumes.
 
-    These are the missing claims, but only those before the first one that a quota refuses.
+    These are the missing claims, but only those before the first one that the API server refuses.
     """
     existing = snapshot.all(PersistentVolumeClaim)
     missing = [claim for claim in ephemeral_claims(pod) if key_of(claim) not in existing]
-    if refusal := next(new_claim_refusals(missing, snapshot), None):
+    if refusal := first_claim_refusal(missing, snapshot):
         return list(takewhile(lambda claim: claim.name != refusal.claim, missing))
     return missing
 

@@ -22,7 +22,8 @@ from kschedx.model.api.storage import PersistentVolumeClaim
 from kschedx.model.api.workloads.statefulset import RECREATE_GATE, StatefulSet
 from kschedx.model.api.workloads.strategy import ROLLING_UPDATE
 from kschedx.model.api.workloads.workload import REVISION_LABEL
-from kschedx.model.cluster.admission.quotas import claim_refusals
+from kschedx.model.cluster.admission.new_claims import first_claim_refusal
+from kschedx.model.cluster.admission.quotas import claims_from_templates
 from kschedx.model.cluster.workloads.ownership import Owner
 from kschedx.replay.engine.causes.simulation import Unknown
 from kschedx.replay.simulate.controllers.controller import cap_pods_to_create, resync_when_available
@@ -287,7 +288,7 @@ class StatefulSetSync:
             "apps.kubernetes.io/pod-index": str(ordinal),
             REVISION_LABEL: revision,
         }
-        refusal = next(claim_refusals(self.item, name, self.world.snapshot), None)
+        refusal = first_claim_refusal(claims_from_templates(self.item, name), self.world.snapshot)
         if refusal is None:
             ensure_claims(self.world, self.item, name)
         pod = pod_from_template(template, self.item, name, labels, self.world.timestamp())

@@ -36,6 +36,7 @@ from kschedx.diagnosis.diagnoses.storage.unusable_claims import (
     ClaimTerminating,
     ForeignClaim,
     VolumeLost,
+    missing_claim_limit_refusal,
     missing_claim_refusals,
 )
 from kschedx.diagnosis.evidence import Evidence
@@ -92,6 +93,15 @@ class ClaimMissingProposer(ClassProposer):
                 expected_result=f"{diagnosis.creator or 'you'} can then create the claim",
                 diff=diff_of(f"ResourceQuota {quota}", {}, higher_limit, "spec.hard"),
                 remedy=RemedyKind.RAISE_LIMIT,
+            )
+        elif refusal := missing_claim_limit_refusal(diagnosis.claim, evidence):
+            name = refusal.object_name
+            yield ManualStep(
+                f"Change LimitRange {name}, or the size in the claim's template",
+                confirm_command=kubectl("describe", "limitrange", name, "-n", namespace),
+                look_for="its bounds for a PersistentVolumeClaim",
+                expected_result=f"{diagnosis.creator} can then create the claim",
+                remedy=RemedyKind.CORRECT_VALUE,
             )
         elif diagnosis.is_ephemeral:
             step = events_step(evidence, f"Read the pod's events{proviso}")

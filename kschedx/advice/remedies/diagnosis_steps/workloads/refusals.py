@@ -181,6 +181,11 @@ class ResourcesRefusedProposer(RefusedProposer):
 
     diagnosis: ResourcesRefused
 
+    def advice(self, evidence: Evidence) -> str:
+        if self.diagnosis.refusal(evidence).claim:
+            return f"Change LimitRange {self.diagnosis.name}, or the size in the claim's template"
+        return super().advice(evidence)
+
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         # A tested fix changes the amounts too. This less preferred kind lets such a fix come first.
         steps = super().manual_steps(evidence)
