@@ -93,7 +93,6 @@ def test_major_version_of_a_catalog_is_read(run, stored, major, answer):
     [
         ("8.14.3", "not checked: ECK refuses a lower version"),
         ("9.1.0", "not checked: ECK refuses this version before an upgrade to 8.18"),
-        ("8.18.0", "OK: no problems"),
     ],
 )
 def test_eck_takes_only_some_versions(run, node_set, version, answer):
@@ -103,6 +102,17 @@ def test_eck_takes_only_some_versions(run, node_set, version, answer):
     _, text = run(items, "check", manifest=changed(items[-1], version=version, nodeSets=sets))
 
     assert answer in text
+
+
+@pytest.mark.parametrize("command", [("check",), ("simulate-upgrade", "--to")])
+@pytest.mark.parametrize(("node_set", "verdict"), [("data", "OK"), ("renamed", "Not checked")])
+def test_a_removed_node_set_is_not_checked(run, command, node_set, verdict):
+    items = elasticsearch()
+    sets = [{"name": node_set, "count": 2, "resources": ONE_CPU}]
+
+    _, text = run(items, *command, manifest=changed(items[-1], version="8.18.0", nodeSets=sets))
+
+    assert f"{verdict}: " in text
     assert ("removal of es-es-data-0 and es-es-data-1" in text) == (node_set == "renamed")
 
 

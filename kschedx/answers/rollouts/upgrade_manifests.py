@@ -147,8 +147,8 @@ def _find_unsimulated_objects(plan: ApplyPlan) -> dict[ObjectName, str]:
 def _find_doubts_about_completion(plan: ApplyPlan, outcomes: Outcomes) -> dict[ObjectName, Summary]:
     """Return the workloads whose rollouts succeed in the simulation but may fail in reality.
 
-    The value for each workload is the reason: a conflict between field managers, or fields whose
-    effect kschedx does not know.
+    The value for each workload is the reason: a conflict between field managers, a part of a custom
+    resource that is not simulated, or fields whose effect kschedx does not know.
     """
     succeeding = {name for name, outcome in outcomes.items() if not outcome.may_not_finish}
     doubts: dict[ObjectName, Summary] = {}
@@ -160,6 +160,12 @@ def _find_doubts_about_completion(plan: ApplyPlan, outcomes: Outcomes) -> dict[O
                 "the upgrade may fail with a conflict",
                 (Row(Label.WHY, why),),
                 unknown=Uncertainty.CONFLICT.of(target.shown_name),
+            )
+    for resource in plan.resource_changes:
+        if resource.why_unchecked and resource.shown_name in succeeding:
+            doubts[resource.shown_name] = Summary(
+                resource.why_unchecked,
+                unknown=Uncertainty.UNCHECKED_OBJECTS.of(resource.shown_name),
             )
     for name, why in plan.unknown_field_clauses:
         if name in succeeding:

@@ -88,7 +88,11 @@ class ResourceChange(Record):
     @property
     def why_unchecked(self) -> str:
         """Why the change is not checked, or only partly; empty if it is fully checked."""
-        return self.gap or (_NO_CONTROLLER if self.deleted else "")
+        if self.gap or self.deleted:
+            return self.gap or _NO_CONTROLLER
+        if self.removed:  # only the operator knows whether data and quorum survive that
+            return f"the removal of {join_few_names(self.removed)} is not simulated"
+        return ""
 
     @property
     def unchecked_headline(self) -> str:
@@ -191,10 +195,6 @@ def coverage_notes(
         str(change.shown_name) for change in changes if change.is_rollout_known_only_from_source
     ]:
         yield f"the rollout of {join_names(from_source)} is known only from the operator's source"
-    for change in changes:
-        if change.removed:
-            pod_names = join_few_names(change.removed)
-            yield f"the removal of {pod_names} from {change.shown_name} is not simulated"
     yield from _notes_on_passing([change for change in changes if change.shown_name not in failing])
 
 
