@@ -8,7 +8,7 @@ runs. Runs take long in a large cluster, so this module also decides how many ar
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from typing import TYPE_CHECKING, Final
 
 from kschedx.base.record import replace
@@ -18,12 +18,12 @@ from kschedx.changes.detection.failed_starts import new_start_obstacles
 from kschedx.changes.detection.other_times import with_other_times
 from kschedx.changes.detection.result import AssessmentOptions, ChangeResult, Detector
 from kschedx.changes.detection.runs import as_script_run, drain_in, rollouts_in
-from kschedx.changes.scenarios.drain.maintenance import MAX_NODES_OF_SMALL_DRAIN
 from kschedx.changes.scenarios.failure import SimulatedFailure
 from kschedx.changes.scenarios.rollout.report import Search
 from kschedx.model.api.node import Node
 from kschedx.model.cluster.workloads.ownership import Owner, is_one_per_node
 from kschedx.replay.simulate import chance
+from kschedx.replay.simulate.autoscaler import lazy_autoscaler_model, scale_up
 from kschedx.replay.simulate.effect import Effect, combine_across_orders
 from kschedx.replay.simulate.live_pod import LivePod
 from kschedx.replay.simulate.orders import (
@@ -53,11 +53,13 @@ if TYPE_CHECKING:
 
 
 _ORDERS_IF_LARGE: Final = 2
-"""The number of orders in a large cluster: the least and the most favourable one."""
+"""The fewest orders that can show both outcomes: the least and the most favourable one."""
 
 
 _SHARE_OF_ORDERS: Final = 0.8
 """The part of the computing budget for orders of events. The rest is for later simulations."""
+_WORK_IF_AMPLE_ROOM: Final = 1_000_000
+"""The units of work for the orders of a drain that completes, and whose pods do not compete."""
 _WORK_WITHOUT_ANALYSIS: Final = 125_000
 """The units of work for the orders of `simulate_without_analysis`, which runs once for each fix.
 
@@ -80,6 +82,9 @@ def simulate_orders(
     effects, is_one_of_many = _effects_over_orders(runs, samples=samples)
     search = Search(explored.runs, explored.complete, max(MAX_RUNS, explored.runs))
     result = ChangeResult(options, detect, runs, effects, rollouts, drain, search, is_one_of_many)
+    is_left_pending = any(item.unplaced_count and item.after.min < item.before for item in effects)
+    if explored.ran_out_of_work and result.worst_run.succeeds and not is_left_pending:
+        result = replace(result, untried_order_may_fail=_may_lose_last_room(result.world))
     if samples and (worse := with_other_times(runs[0], effects)):
         worse_run, worse_effects = worse
         result = replace(
@@ -120,20 +125,21 @@ def _explore(
     """
     share = _SHARE_OF_ORDERS * work_share_for_cluster(len(scenario.snapshot.all(Node)))
     explored = explore(scenario.simulate, order, share=share, runs_after=runs_after)
-    if ties and _may_race_for_room(explored.worst):
+    if ties and _may_race_for_room(explored.worst.world):
         explored = _with_other_tie_orders(explored)
     others = (run for run in explored.all_runs if run is not explored.worst)
     return explored, [explored.worst, *others]
 
 
-def _may_race_for_room(run: Simulated) -> bool:
-    """Return whether another `TieOrder` may give room to another workload, and is affordable."""
-    world = run.world
-    is_too_costly = (
-        _is_large_drain(run) or exceeds_any_cluster(world) or is_too_large_to_repeat(run.result)
-    )
-    if is_too_costly or not world.settled or not has_ties(world):
+def _may_race_for_room(world: World) -> bool:
+    """Return whether another `TieOrder` may give room to another workload."""
+    if exceeds_any_cluster(world) or not world.settled or not has_ties(world):
         return False
+    return _workloads_compete(world)
+
+
+def _workloads_compete(world: World) -> bool:
+    """Return whether one workload may have taken room that another one needs."""
     if waiting_pod_competes(world):
         return True
     return creates_pods_of_several_workloads(world) and pods_compete(world)
@@ -146,6 +152,8 @@ def _with_other_tie_orders(explored: Exploration[Simulated]) -> Exploration[Simu
     rival is the first in neither order.
     """
     first = explored.worst
+    if is_too_large_to_repeat(first.result):
+        return replace(explored, ran_out_of_work=True)
     known_endings = set(map(_ending, explored.all_runs or [first]))
     is_out_of_work = extra_work_limit_in_allowance(1)
     for choices in (Choices(tie_order=TieOrder.REVERSED), *shuffled_orders(first.world)):
@@ -195,16 +203,22 @@ def with_targets_and_commands(result: ChangeResult) -> ChangeResult:
 
 def _orders_worth_trying(first: Simulated) -> int:
     """Return how many orders of events to simulate, judging by the `first` run."""
-    if _is_large_drain(first) or exceeds_any_cluster(first.world):
+    if exceeds_any_cluster(first.world):
         return 1
     if rollouts_in(first):
         return MAX_RUNS
     if not _is_in_large_cluster(first):
+        affordable = _WORK_IF_AMPLE_ROOM // max(first.result.work, 1)
+        if affordable < MAX_RUNS and drain_in(first) and first.succeeds:
+            return MAX_RUNS if pods_compete(first.world) else max(affordable, 1)
         is_simple_failure = isinstance(first, SimulatedFailure) and not pods_compete(first.world)
         return 1 if is_simple_failure else MAX_RUNS
     # In a large cluster each order takes long, so a second one is tried only if it can matter.
     always_fails = isinstance(first, SimulatedFailure) and first.fails_in_any_order
-    return 1 if always_fails or not pods_compete(first.world) else _ORDERS_IF_LARGE
+    if always_fails or not pods_compete(first.world):
+        return 1
+    # Too few orders can hide a failure. Once one is known, they can only hide a lucky success.
+    return MAX_RUNS if first.succeeds else _ORDERS_IF_LARGE
 
 
 def _orders_without_analysis(first: Simulated) -> int:
@@ -217,11 +231,6 @@ def _orders_without_analysis(first: Simulated) -> int:
 
 def _is_in_large_cluster(run: Simulated) -> bool:
     return len(run.world.initial.cluster.nodes) > chance.MAX_NODES_FOR_SAMPLING
-
-
-def _is_large_drain(run: Simulated) -> bool:
-    drain = drain_in(run)
-    return drain is not None and len(drain.maintenance.nodes) > MAX_NODES_OF_SMALL_DRAIN
 
 
 def _analyse_rollouts(
@@ -283,8 +292,6 @@ def _effects_over_orders(
     # A simulation has `settled` if it has reached a final state.
     if not (samples and first.world.settled):
         return first.effects, False
-    if _is_large_drain(first):
-        return first.effects, may_vary(first.effects)
     is_costly = _is_in_large_cluster(first) or isinstance(first, SimulatedFailure)
     if is_costly and may_vary(first.effects) and not pods_compete(first.world):
         return combine_across_orders([run.effects for run in runs]), False
@@ -309,10 +316,39 @@ def pods_compete(world: World) -> bool:
 
     That is so if a pod preempts, or if a new pod has taken or could take another's only place.
     """
+    return _has_preemptions(world) or any(_pods_with_rivals(world))
+
+
+def _may_lose_last_room(world: World) -> bool:
+    """Return whether another order of events may leave a pod without a node for good.
+
+    This is narrower than `pods_compete`, which only decides whether more runs are worth their time.
+    """
+    if _has_preemptions(world) or waiting_pod_competes(world):
+        return True
+    if not creates_pods_of_several_workloads(world):
+        return False
+    model = lazy_autoscaler_model(world)
+    for live in _pods_with_rivals(world):
+        current = world.store.pods.get(live.key)
+        node = world.cache.node(current.node) if current else None
+        # Room to spare means that a rule keeps a further replica out, such as one pod per zone.
+        if node and node.has_room_for(live.view):
+            continue
+        answer = scale_up(world, live.pod, model)
+        if not (answer and answer.adds_node):
+            return True
+    return False
+
+
+def _has_preemptions(world: World) -> bool:
+    return any(event.code == "preempts" for event in world.events[world.events_at_start :])
+
+
+def _pods_with_rivals(world: World) -> Iterator[LivePod]:
+    """Yield the new pods, as created, whose only place another new pod has taken or could take."""
     new_pods: dict[str, LivePod] = {}
     for event in world.events[world.events_at_start :]:
-        if event.code == "preempts":
-            return True
         if event.code == "created" and not is_one_per_node(event.pod.pod):
             new_pods[event.pod.key] = event.pod
     remaining = filter(None, map(world.store.pods.get, new_pods))
@@ -339,4 +375,4 @@ def pods_compete(world: World) -> bool:
 
     # The replicas of a controller are alike, so one is enough. Pods with an ordinal may differ.
     examples = {live.owner if live.ordinal is None else key: live for key, live in new_pods.items()}
-    return any(map(has_rival, examples.values()))
+    return filter(has_rival, examples.values())

@@ -89,6 +89,7 @@ class Uncertainty(Enum):
     RECOVERY = auto()
     EVICTION_WEBHOOKS = auto()
     NODE_ORDER = auto()
+    EVENT_ORDER = auto()
 
     # Whether a Service leads to pods.
     DETACHED_SERVICE = auto()

@@ -277,6 +277,8 @@ class Exploration[R: Run](Record):
     """Whether all possible orders of events were simulated."""
     all_runs: tuple[R, ...] = ()
     """Every simulation of the search; empty if no search followed the first one."""
+    ran_out_of_work: bool = False
+    """Whether the computing budget has ended the search before its usual number of orders."""
 
     def with_run(self, run: R) -> Exploration[R]:
         """Return the search with one more simulation, whose order it would not have tried."""
@@ -286,6 +288,7 @@ class Exploration[R: Run](Record):
             runs=self.runs + 1,
             complete=False,
             all_runs=(*(self.all_runs or [self.worst]), run),
+            ran_out_of_work=self.ran_out_of_work,
         )
 
 
@@ -329,7 +332,14 @@ def explore[R: Run](
     while queue and worst.succeeds == best.succeeds:  # until one order fails and one succeeds
         # Even without budget, a failure is reported only after the most favourable order was tried.
         if run_count >= max_runs or (is_out_of_work() and (run_count > 1 or worst.succeeds)):
-            return Exploration(worst, best, run_count, complete=False, all_runs=tuple(all_runs))
+            return Exploration(
+                worst,
+                best,
+                run_count,
+                complete=False,
+                all_runs=tuple(all_runs),
+                ran_out_of_work=run_count < max_runs,
+            )
         choices = queue.popleft()
         prefix = choices.preset
         if prefix and any(made[: len(prefix)] == prefix for made in seen_orders):

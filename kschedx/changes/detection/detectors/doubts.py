@@ -102,6 +102,12 @@ def _search_limit_doubts(change: ChangeResult) -> Iterator[Doubt]:
                 f"the databases can switch over if it begins with {join_few_names(untried)}"
             )
             yield Doubt(message, Uncertainty.NODE_ORDER.of(), is_about_outcome=False)
+    if change.untried_order_may_fail:
+        message = (
+            "pods compete for room, and the change is too large to simulate in enough orders of "
+            "events to rule out that one of them stays Pending"
+        )
+        yield Doubt(message, Uncertainty.EVENT_ORDER.of(), is_about_outcome=False)
 
 
 def _dry_run_doubts(change: ChangeResult) -> Iterator[Doubt]:

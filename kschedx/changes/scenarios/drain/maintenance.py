@@ -63,8 +63,6 @@ from kschedx.replay.simulate.world import World
 
 NODE_DOWNTIME_SECONDS: Final = 120
 """Time for which a node is unavailable while it is upgraded or replaced."""
-MAX_NODES_OF_SMALL_DRAIN: Final = 10
-"""A larger drain is simulated only in its worst order of events, and gets fewer searches."""
 
 
 class Maintenance(Scenario):
