@@ -12,7 +12,8 @@ from typing import Final
 from kschedx.base.record import Record
 from kschedx.base.words import inflect, join_few_names, noun_and_names
 from kschedx.model.cluster.wording.references import ObjectName
-from kschedx.replay.simulate.outcome import Outcome, Stop, StopCode
+from kschedx.replay.simulate.effect import Stop, StopCode
+from kschedx.replay.simulate.outcome import Outcome
 from kschedx.rows.outcomes import describe_stop
 from kschedx.rows.row import Label, Row
 

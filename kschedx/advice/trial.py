@@ -11,8 +11,8 @@ from typing import TYPE_CHECKING, NamedTuple, Self
 from kschedx.advice.repetition import Repetition
 from kschedx.base.record import Record, replace
 from kschedx.model.cluster.wording.references import ObjectName
-from kschedx.replay.simulate.effect import Effect, harmed_effects
-from kschedx.replay.simulate.outcome import Outcome, StopCode
+from kschedx.replay.simulate.effect import Effect, StopCode, harmed_effects
+from kschedx.replay.simulate.outcome import Outcome
 from kschedx.rows.dips import dip_rows
 from kschedx.rows.naming import Naming
 from kschedx.rows.row import Row
@@ -46,7 +46,7 @@ class Proof(enum.Enum):
         # A drain only has to move the pods, even those that keep crashing.
         had_nodes = not (outcome.waiting or outcome.drain)
         stays_unready = outcome.stop is not None and outcome.stop.code is StopCode.NOT_READY
-        if had_nodes and stays_unready and not outcome.ready_after:
+        if had_nodes and stays_unready and not outcome.own_effect.after.min:
             return cls.FAILS
         if outcome.reaches_goal:
             return cls.SOLVES

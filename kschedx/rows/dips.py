@@ -10,7 +10,6 @@ from collections.abc import Iterable, Iterator
 from kschedx.base.record import replace
 from kschedx.base.words import format_count, inflect
 from kschedx.model.cluster.wording.references import ObjectName
-from kschedx.model.cluster.workloads.ownership import Owner
 from kschedx.replay.simulate.effect import Effect, Range
 from kschedx.replay.simulate.outcome import Outcome
 from kschedx.rows.naming import Naming
@@ -21,34 +20,26 @@ def dip_to(
     lowest: Range, workload: ObjectName, *, before: int, wanted: int, in_rollout: bool
 ) -> Effect:
     """Return the effect on a workload that drops to `lowest` Ready pods, and then recovers."""
-    owner = Owner(workload.kind, workload.namespace, workload.name)
-    after = Range.of(before)
-    return Effect(
-        workload, owner, wanted, before, lowest, after, Range.of(0), is_change_target=in_rollout
-    )
+    recovered = Effect.of(workload, wanted=wanted, before=before, after=before)
+    return replace(recovered, lowest=lowest, is_change_target=in_rollout)
+
+
+def dip_in(effect: Effect, *, in_rollout: bool) -> Effect | None:
+    """Return the dip that is part of an effect; None if it has none, or only a scale-down."""
+    if not effect.has_ready_pod_drop:
+        return None
+    return replace(effect, after=Range.of(effect.before), is_change_target=in_rollout)
 
 
 def own_dip(outcome: Outcome, baseline: Outcome | None = None) -> Effect | None:
     """Return the dip of the outcome's workload; None if there is none.
 
-    A drop does not count in a drain, if the workload is scaled down that far, or if it goes as low
-    in the `baseline`, the outcome without the fix.
+    A drop does not count in a drain, or if it goes as low in `baseline`, which is without the fix.
     """
-    before = outcome.ready_before
-    expected = min(before, outcome.wanted, baseline.lowest_ready if baseline else before)
-    if outcome.drain or outcome.lowest_ready >= expected:
+    effect = outcome.own_effect
+    if outcome.drain or (baseline and baseline.own_effect.lowest.min <= effect.lowest.min):
         return None
-    at_best = (
-        effect.lowest.max for effect in outcome.effects if effect.workload == outcome.workload
-    )
-    lowest = Range(outcome.lowest_ready, max([outcome.lowest_ready, *at_best]))
-    return dip_to(
-        lowest,
-        outcome.workload,
-        before=before,
-        wanted=outcome.wanted,
-        in_rollout=outcome.replaces_pods,
-    )
+    return dip_in(effect, in_rollout=outcome.replaces_pods)
 
 
 def all_dips(outcome: Outcome, baseline: Outcome | None) -> Iterator[Effect]:

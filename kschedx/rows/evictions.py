@@ -81,7 +81,7 @@ def victim_rows(outcome: Outcome, naming: Naming) -> Iterator[Row]:
 
 def rows_beside_victims(outcome: Outcome, naming: Naming) -> Iterator[Row]:
     """Yield the rows on preemption for an answer whose table already lists the evicted pods."""
-    cascade = _CASCADE if outcome.cascades else ""
+    cascade = _CASCADE if outcome.preemptions.cascades else ""
     restart_group = restart_group_clause(outcome.victims, naming.cluster.snapshot, naming.namespace)
     for text in filter(None, (cascade, restart_group, *_describe_budgets(outcome, naming))):
         yield Row(Label.PREEMPTION, text, is_from_simulation=True)
@@ -103,7 +103,7 @@ def _doubt_rows(outcome: Outcome, naming: Naming) -> Iterator[Row]:
 
 def priority_rows(outcome: Outcome, naming: Naming) -> Iterator[Row]:
     """Yield the priority of the preempted pods, if it is known."""
-    victims = outcome.victims_by_order
+    victims = outcome.preemptions.victims_by_order
     if victims.pods and PRIORITY not in naming.cluster.snapshot.unknown_fields_in(Pod):
         priorities = {lost.highest_priority for lost in victims.by_workload().values()}
         have = inflect(victims.count.max, "pod has", "pods have")
@@ -115,7 +115,7 @@ def priority_rows(outcome: Outcome, naming: Naming) -> Iterator[Row]:
 def all_victims(outcome: Outcome, naming: Naming) -> str:
     """Return who is preempted in one phrase, such as "evicts 5 pods of a, b and c"."""
     victims = describe_victims(
-        _victims_to_name(outcome), naming, varies=outcome.has_varying_victims
+        _victims_to_name(outcome), naming, varies=outcome.preemptions.has_varying_victims
     )
     return f"evicts {victims}"
 
@@ -140,15 +140,16 @@ def _victims_to_name(outcome: Outcome) -> VictimsByOrder:
     If there is always a single victim, it is that of the outcome's own order of events, and
     `evicted_instead` has the alternatives.
     """
-    if outcome.has_varying_victims:
-        return outcome.victims_by_order
-    return VictimsByOrder((outcome.preempted_pods,))
+    if outcome.preemptions.has_varying_victims:
+        return outcome.preemptions.victims_by_order
+    return VictimsByOrder((outcome.preemptions.pods,))
 
 
 def _victims_for_fates(outcome: Outcome) -> VictimsByOrder:
     """Return `_victims_to_name`, or all victims if chance decides how many get a node again."""
-    pending = outcome.victims_by_order.left_pending
-    return outcome.victims_by_order if pending.min < pending.max else _victims_to_name(outcome)
+    victims = outcome.preemptions.victims_by_order
+    pending = victims.left_pending
+    return victims if pending.min < pending.max else _victims_to_name(outcome)
 
 
 def _without_own_pods(victims: VictimsByOrder, outcome: Outcome) -> VictimsByOrder:
@@ -181,7 +182,7 @@ def _victims_and_fates(outcome: Outcome, naming: Naming) -> Iterator[str]:
     if not own.were_pending:
         count = format_range(own.count.min, own.count.max)
         yield f"evicts {count} of its own old pods, which the rollout replaces anyway"
-    if outcome.cascades:
+    if outcome.preemptions.cascades:
         yield _CASCADE
     yield from _describe_chance(victims, outcome, naming)
     if clause := restart_group_clause(outcome.victims, naming.cluster.snapshot, naming.namespace):
@@ -248,9 +249,9 @@ def _describe_other_losses(by_workload: Mapping[ObjectName, VictimsByOrder], nam
 def _describe_chance(victims: VictimsByOrder, outcome: Outcome, naming: Naming) -> Iterator[str]:
     """Yield at most one text on how the victims depend on chance."""
     named = _victims_for_fates(outcome).by_workload()
-    at_risk = [name for name in outcome.evicted_instead if name not in named]
+    at_risk = [name for name in outcome.preemptions.evicted_instead if name not in named]
     others = join_few_names([_describe_pods_of(name, naming) for name in at_risk], "or")
-    if outcome.has_varying_victims and outcome.may_hit_any:
+    if outcome.preemptions.has_varying_victims and outcome.preemptions.may_hit_any:
         others = "any pod of lower priority"
     losses = victims.by_workload().values()
     total = victims.count
@@ -265,7 +266,7 @@ def _describe_chance(victims: VictimsByOrder, outcome: Outcome, naming: Naming) 
 
 def _describe_wait_for_node(victims: VictimsByOrder, outcome: Outcome) -> Iterator[str]:
     """Yield a text if the evicted pods come back only once an autoscaler has added a node."""
-    autoscalers = {pod.awaited_autoscaler for pod in outcome.preempted_pods} - {""}
+    autoscalers = {pod.awaited_autoscaler for pod in outcome.preemptions.pods} - {""}
     if victims.pods and autoscalers:
         wait = inflect(victims.count.max, "the evicted pod waits", "evicted pods wait")
         yield f"{wait} until {join_all(sorted(autoscalers))} has added a node"
@@ -280,9 +281,9 @@ def _describe_lost_work(victims: VictimsByOrder, naming: Naming) -> Iterator[str
 
 
 def _describe_budgets(outcome: Outcome, naming: Naming) -> Iterator[str]:
-    if broken := [*map(naming.short_name, outcome.always_broken_budgets)]:
+    if broken := [*map(naming.short_name, outcome.preemptions.always_broken_budgets)]:
         yield f"breaks {noun_and_names('PodDisruptionBudget', broken)}"
-    if at_risk := [*map(naming.short_name, outcome.budgets_at_risk)]:
+    if at_risk := [*map(naming.short_name, outcome.preemptions.budgets_at_risk)]:
         yield f"may break {noun_and_names('PodDisruptionBudget', at_risk)}"
 
 

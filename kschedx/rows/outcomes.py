@@ -9,7 +9,8 @@ rollout, and `others_placed` has the waiting pods of other workloads that get a 
 
 from kschedx.base.words import format_count, format_range, inflect, join_names
 from kschedx.model.cluster.workloads.ownership import workload_kind
-from kschedx.replay.simulate.outcome import Outcome, Stop, StopCode
+from kschedx.replay.simulate.effect import Stop, StopCode
+from kschedx.replay.simulate.outcome import Outcome
 from kschedx.rows.naming import Naming
 
 

@@ -5,8 +5,8 @@ from kschedx.advice.fix import Fix
 from kschedx.advice.trial import Price, Proof, Trial
 from kschedx.base.record import replace
 from kschedx.model.cluster.wording.references import ObjectName
-from kschedx.replay.simulate.effect import Range
-from kschedx.replay.simulate.outcome import Outcome, Stop, StopCode
+from kschedx.replay.simulate.effect import Effect, Range, Stop, StopCode
+from kschedx.replay.simulate.outcome import Outcome
 from kschedx.rows.dips import dip_to
 from tests.replay.simulate.clusters import node, pod, stateful_set
 
@@ -26,7 +26,9 @@ def option(kind, steps=1, **fields):
 
 
 def in_part(placed):
-    outcome = Outcome(ObjectName("Deployment", "default", "web"), 3, placed, 0, 0, 3, placed)
+    outcome = Outcome(
+        Effect.of(ObjectName("Deployment", "default", "web"), wanted=3), placed, 3, placed
+    )
     return {"trial": Trial().with_outcome(replace(outcome, stop=Stop(StopCode.NO_NODE)))}
 
 

@@ -25,8 +25,9 @@ from kschedx.output.render.text.card import write_what_to_do
 from kschedx.output.render.text.fixes import render_fix
 from kschedx.output.render.text.page import Page, Style
 from kschedx.output.reports.cards.card import WhatToDo
-from kschedx.replay.simulate.outcome import Outcome, Stop, StopCode
-from kschedx.replay.simulate.victim import Aftermath, PreemptedPod
+from kschedx.replay.simulate.effect import Effect, Range, Stop, StopCode
+from kschedx.replay.simulate.outcome import Outcome
+from kschedx.replay.simulate.victim import Aftermath, PreemptedPod, Preemptions
 from kschedx.rows.row import Label
 from tests.advice.found import texts
 from tests.builders import cluster, node, pod
@@ -40,7 +41,9 @@ CLUSTER = cluster(node("n1"), POD, pod("low", node="n1"))
 LONG = Step("x", "x", command=command_line("kubectl " + "x" * 100))
 
 
-FITS = Outcome(ObjectName("Deployment", "default", "web"), 1, 1, 0, 0, 1, 1, nodes=("n1",))
+THREE_PODS = Effect.of(ObjectName("Deployment", "default", "web"), wanted=3)
+RESTARTS = replace(THREE_PODS, before=3, lowest=Range.of(2))
+FITS = Outcome(replace(THREE_PODS, wanted=1), 1, 1, 1, nodes=("n1",))
 LOW_NAME = "Pod", "default", "low"
 LOW = PreemptedPod(
     "default/low", ObjectName(*LOW_NAME), Owner(*LOW_NAME), 1, 0, "n1", Aftermath.GONE, False
@@ -91,20 +94,22 @@ def screen(fixes: Fixes, *, details: bool = False, is_needed: bool = True) -> st
             {Label.RESULT: "is scheduled", Label.HARM: "that node", Label.ASK: "whoever runs"},
         ),
         (
-            Fix((RaisePriority(9, "high"),)).with_outcome(replace(FITS, preempted_pods=(LOW,))),
+            Fix((RaisePriority(9, "high"),)).with_outcome(
+                replace(FITS, preemptions=Preemptions((LOW,)))
+            ),
             "pod p .*PriorityClass high",
             {Label.RESULT: "n1", Label.HARM: "pod low.* not come back.* any pod of lower priority"},
         ),
         (
             Fix((LabelNode("n1", "a", "b"),)).with_outcome(
-                replace(FITS, wanted=3, waiting=3, stop=Stop(StopCode.NO_NODE))
+                replace(FITS, own_effect=THREE_PODS, waiting=3, stop=Stop(StopCode.NO_NODE))
             ),
             "Label n1 with a=b",
             {Label.RESULT: "only 1 of the 3"},
         ),
         (
             Fix((LabelNode("n1", "a", "b"),)).with_outcome(
-                replace(FITS, wanted=3, ready=3, ready_before=3, lowest_ready=2, replaces_pods=True)
+                replace(FITS, own_effect=RESTARTS, ready=3, replaces_pods=True)
             ),
             "Label n1 with a=b",
             {Label.RESULT: "rollout completes", Label.HARM: "web .*3 to 2"},

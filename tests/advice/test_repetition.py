@@ -14,6 +14,7 @@ from kschedx.advice.trials.outcomes import OutcomeSimulator
 from kschedx.answers.question.setup import control_plane_of
 from kschedx.model.api.pod import Pod
 from kschedx.model.cluster.wording.references import ObjectName
+from kschedx.replay.simulate.effect import Effect
 from kschedx.replay.simulate.outcome import Outcome
 from tests.questions import ask
 from tests.replay.simulate.clusters import budget, choice, cluster, deployment, node
@@ -77,7 +78,7 @@ def test_lasting_fix_gets_a_place_only_if_it_is_called_for(rule, card):
             return Repetition(Occasion.DRAIN, is_lasting=bool(fix.rule))
 
     def fix(name, rule=""):
-        outcome = Outcome(ObjectName("Deployment", "default", "web"), 1, 1, 0, 0, 1, 1)
+        outcome = Outcome(Effect.of(ObjectName("Deployment", "default", "web"), wanted=1), 1, 1, 1)
         return Fix((ManualStep(name),), context=Repeated(), rule=rule).with_outcome(outcome)
 
     found = with_repetitions([*map(fix, "abc"), fix("d", rule)], Problem(can_be_repeated=True))

@@ -80,7 +80,7 @@ def test_request_that_the_largest_pods_have_already_changes_the_others():
 
 
 def test_shards_of_prometheus_update_at_the_same_time():
-    assert upgrade(SNAPSHOT, "prometheus/k8s").worst.end_state.lowest_ready == 2
+    assert upgrade(SNAPSHOT, "prometheus/k8s").worst.end_state.own_effect.lowest.min == 2
 
 
 def test_replicas_apply_only_to_a_stateful_set():

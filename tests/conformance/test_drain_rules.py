@@ -42,7 +42,7 @@ def readiness(name: str, workload: str) -> tuple[int, int, int]:
     """Ready pods before, at worst and at the end."""
     run = describe_drain(played(name))
     found = next(each for each in run.workloads if str(each.workload) == workload)
-    return found.ready_before, found.lowest_ready, found.ready_after
+    return found.own_effect.before, found.own_effect.lowest.min, found.own_effect.after.min
 
 
 def test_1_all_nodes_are_cordoned_first_and_each_has_its_own_timeout() -> None:

@@ -84,9 +84,10 @@ from kschedx.replay.simulate.change import Apply, Change, MarkNew, Settle
 from kschedx.replay.simulate.control_plane import ControlPlane
 from kschedx.replay.simulate.controllers.kinds import why_not_simulated
 from kschedx.replay.simulate.controllers.templates import pod_from_template
+from kschedx.replay.simulate.effect import StopCode
 from kschedx.replay.simulate.effect_reader import active_pods_of
 from kschedx.replay.simulate.experiment import Experiment
-from kschedx.replay.simulate.outcome import Outcome, StopCode
+from kschedx.replay.simulate.outcome import Outcome
 from kschedx.replay.simulate.placing import work_to_place
 from kschedx.replay.simulate.pod_limit import MAX_PODS_IN_SEARCH
 from kschedx.replay.simulate.rollout import Rollout
@@ -381,7 +382,8 @@ class RefusalSolver(Solver[_RefusalEdits]):
         )
         if self._is_in_backoff and not ends_backoff:
             fix = fix.with_rows(_RETRY_DELAY_ROW)
-            loses_ready_pod = fix.outcome and fix.outcome.lowest_ready < fix.outcome.ready_before
+            effect = fix.outcome.own_effect if fix.outcome else None
+            loses_ready_pod = effect and effect.lowest.min < effect.before
             if loses_ready_pod and any(edit.changes_strategy for edit in fix.edits):
                 fix = fix.with_rows(_POD_GAP_ROW)
         return fix

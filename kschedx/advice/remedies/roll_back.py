@@ -69,7 +69,8 @@ def rollback_fix(
     fix = outcomes.simulate_fix(Fix(edits), pod)
     if fix.trial.proof is Proof.FAILS:
         return fix  # a rollback is the first thing that people try, so tell them that it fails
-    return fix if fix.outcome and fix.solves_problem and not fix.outcome.left_pending else None
+    victims_return = fix.outcome and not fix.outcome.preemptions.left_pending
+    return fix if fix.solves_problem and victims_return else None
 
 
 def rollback_edits(undo: UndoRollout, pod: Pod, workload: Workload, snapshot: Snapshot) -> Edits:

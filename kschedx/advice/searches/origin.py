@@ -186,8 +186,7 @@ def _with_present_ready_count(fix: Fix, name: ObjectName, applied: SimulatedAppl
     if outcome is None or target is None or not isinstance(target.before, Workload):
         return fix
     ready_now = sum(pod.ready for pod in pods_of(applied.before, target.before))
-    if outcome.ready_before > ready_now:
-        outcome = replace(
-            outcome, ready_before=ready_now, lowest_ready=min(outcome.lowest_ready, ready_now)
-        )
+    if outcome.own_effect.before > ready_now:
+        own_effect = replace(outcome.own_effect.dropping_to(ready_now), before=ready_now)
+        outcome = replace(outcome, own_effect=own_effect)
     return fix.with_trial(outcome=outcome)

@@ -276,7 +276,7 @@ class _ForWaitingPod(InCluster, kw_only=True):
         """
         cuts = (edit for edit in fix.edits if isinstance(edit, LowerRequest) and edit.proviso)
         resources = sorted({edit.resource for edit in cuts}.intersection(MEASURED_RESOURCES))
-        if resources and fix.outcome and fix.outcome.ready_before:
+        if resources and fix.outcome and fix.outcome.own_effect.before:
             check = checks.peak_use(
                 self.scope.pod, join_names(resources), self.scope.cluster.snapshot
             )

@@ -41,7 +41,7 @@ from kschedx.replay.simulate.effect import BARE_POD, Effect, combine_across_orde
 from kschedx.replay.simulate.end_state import EndState, read_outcome, with_moves
 from kschedx.replay.simulate.experiment import CertainCompletion, as_completed
 from kschedx.replay.simulate.initial_state import InitialState
-from kschedx.replay.simulate.outcome import Outcome, StuckNeighbour
+from kschedx.replay.simulate.outcome import Outcome
 from kschedx.replay.simulate.world import World
 from kschedx.rows.row import Label, Row
 
@@ -204,25 +204,23 @@ class CommandsRun(Record, dict=True):
             other for other in run.changed_workloads if other != owner and other.kind != BARE_POD
         )
         neighbours = (read_outcome(run.world, other, self.before) for other in others)
-        stuck = (StuckNeighbour.of(other) for other in neighbours if other.replaces_pods)
+        rollouts = tuple(other.as_neighbour() for other in neighbours if other.replaces_pods)
         # A Job that is recreated leaves its old pods without an owner, until they are deleted.
         effects = (
             effect
             for effect in outcome.effects
             if effect.owner == owner or effect.workload != outcome.workload
         )
-        outcome = replace(
-            outcome, effects=tuple(effects), other_stuck_rollouts=tuple(filter(None, stuck))
-        )
+        outcome = replace(outcome, effects=tuple(effects), neighbours=rollouts)
         return with_moves(outcome, moved_pods(edits), self.before, held_pods(edits))
 
 
 def _without_own_pending_victims(outcome: Outcome) -> Outcome:
     """Leave out the workload's Pending pods that get a node just before new ones preempt them."""
-    if any(pod.node for pod in outcome.preempted_pods if pod.workload == outcome.workload):
+    if any(pod.node for pod in outcome.preemptions.pods if pod.workload == outcome.workload):
         return outcome
-    kept = (pod for pod in outcome.preempted_pods if pod.workload != outcome.workload)
-    return replace(outcome, preempted_pods=tuple(kept))
+    kept = (pod for pod in outcome.preemptions.pods if pod.workload != outcome.workload)
+    return replace(outcome, preemptions=replace(outcome.preemptions, pods=tuple(kept)))
 
 
 def _victims_may_vary(world: World) -> bool:

@@ -15,6 +15,7 @@ from kschedx.model.api.pod import Pod
 from kschedx.replay.simulate.effect import combine_across_orders, worst_per_workload
 from kschedx.replay.simulate.outcome import Outcome
 from kschedx.replay.simulate.scenario import Scenario
+from kschedx.rows.dips import deepened
 
 
 def assess_before_change(fix: Fix, tried: SimulatedEdits, pod: Pod) -> tuple[Fix, SimulatedEdits]:
@@ -55,9 +56,11 @@ def with_outcome_as_printed(
     if after.goal.rollout:
         outcome = Outcome.worst_of(trial.outcome for trial in trials)
     else:
-        lowest = (effect.lowest.min for effect in effects if effect.owner == after.owner)
-        lowest_ready = min([after.outcome.lowest_ready, *lowest])
-        outcome = replace(after.outcome, lowest_ready=lowest_ready, effects=effects)
+        own_effect = after.outcome.own_effect
+        for effect in effects:
+            if effect.owner == after.owner:
+                own_effect = replace(own_effect, lowest=deepened(effect, own_effect).lowest)
+        outcome = replace(after.outcome, own_effect=own_effect, effects=effects)
     return fix.with_trial(outcome=outcome), replace(after, effects_in_all_orders=effects)
 
 

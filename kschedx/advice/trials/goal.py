@@ -61,13 +61,13 @@ from kschedx.model.cluster.admission.pod_creation import CreationRefusal
 from kschedx.model.cluster.admission.quotas import QuotaRefusal
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.cluster.workloads.ownership import Owner
-from kschedx.replay.simulate.effect import Effect
+from kschedx.replay.simulate.effect import Effect, Stop
 from kschedx.replay.simulate.effect_reader import active_pods_of
 from kschedx.replay.simulate.end_state import add_moved_pods
 from kschedx.replay.simulate.experiment import find_stop_of_restart
 from kschedx.replay.simulate.live_pod import LivePod
 from kschedx.replay.simulate.orders import Choices
-from kschedx.replay.simulate.outcome import Outcome, Stop
+from kschedx.replay.simulate.outcome import Outcome
 from kschedx.replay.simulate.scenario import Simulated
 from kschedx.replay.simulate.world import World
 

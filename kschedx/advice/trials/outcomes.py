@@ -233,7 +233,7 @@ class OutcomeSimulator:
         if not of_edits.reaches_goal and (outcome.reaches_goal or of_edits.may_fail):
             return None
         # `try` does not blame the commands for the victims of a pod that waits already.
-        unlisted = {pod.workload for pod in (*outcome.moved_pods, *outcome.preempted_pods)}
+        unlisted = {pod.workload for pod in (*outcome.moved_pods, *outcome.preemptions.pods)}
         unlisted -= {effect.workload for effect in outcome.effects}
         earlier = (effect for effect in of_edits.effects if effect.workload in unlisted)
         return replace(

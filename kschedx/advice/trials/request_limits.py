@@ -89,7 +89,7 @@ def _new_victims(with_fix: Outcome | None, above_limit: Outcome | None) -> list[
     """Return the workloads that lose pods just above the limit, if the fix itself evicts none."""
     if with_fix is None or with_fix.victims or above_limit is None:
         return []
-    return list(dict.fromkeys(str(pod.workload) for pod in above_limit.preempted_pods))
+    return list(dict.fromkeys(str(pod.workload) for pod in above_limit.preemptions.pods))
 
 
 def _describe_limit(cut: LowerRequest, limit: int, victims: Sequence[str]) -> str:

@@ -16,8 +16,8 @@ from kschedx.advice.edits.edit import FixScope
 from kschedx.base.words import format_count, inflect, join_names, noun_and_names
 from kschedx.model.api.pod import Pod
 from kschedx.model.cluster.workloads.pod_workload import top_workload
-from kschedx.replay.simulate.effect import effects_worse_than
-from kschedx.replay.simulate.outcome import DrainEndState, Outcome, Stop, StopCode
+from kschedx.replay.simulate.effect import Stop, StopCode, effects_worse_than
+from kschedx.replay.simulate.outcome import DrainEndState, Outcome
 from kschedx.rows.dips import all_dips, dip_rows
 from kschedx.rows.effects import dip_clause
 from kschedx.rows.evictions import all_victims, describe_workloads, eviction_rows
@@ -178,28 +178,28 @@ def _harm_rows(outcome: Outcome, scope: FixScope) -> Iterator[Row]:
     """Yield the fix's costs: fewer Ready pods, evictions, Pending pods and stuck rollouts."""
     baseline = scope.outcome_without_fix
     yield from dip_rows(all_dips(outcome, baseline), scope)
-    if outcome.victims and baseline and baseline.harm_key == outcome.harm_key:
+    preemptions = outcome.preemptions
+    if outcome.victims and baseline and baseline.preemptions.harm_key == preemptions.harm_key:
         yield Row(Label.NOTE, f"still {all_victims(outcome, scope)}, as without this fix")
     else:
         yield from eviction_rows(outcome, scope)
     # Other pods that stay Pending get a row only if neither the evictions nor the baseline have as
     # many.
+    left_pending = preemptions.victims_by_order.left_pending.max
     displaced_anyway = baseline.displaced if baseline else ()
-    if len(outcome.displaced) > max(
-        outcome.victims_by_order.left_pending.max, len(displaced_anyway)
-    ):
+    if len(outcome.displaced) > max(left_pending, len(displaced_anyway)):
         yield Row(
             Label.HARM,
             f"leaves {scope.describe_pods(outcome.displaced)} Pending",
             is_from_simulation=True,
         )
-    for stuck in outcome.other_stuck_rollouts:
+    for stuck, stop in outcome.other_stuck_rollouts:
         name = describe_workloads([stuck.workload], scope)
-        verb = "gets" if stuck.is_certain else "may get"
+        verb = "gets" if stuck.is_stop_certain else "may get"
         wanted = format_count(stuck.wanted, "pod")
-        reason = describe_stop(stuck.stop, "a new pod")
+        reason = describe_stop(stop, "a new pod")
         yield harm_row(
-            f"the rollout of {name} {verb} stuck with {stuck.ready} of {wanted} Ready: {reason}"
+            f"the rollout of {name} {verb} stuck with {stuck.after.min} of {wanted} Ready: {reason}"
         )
 
 
@@ -244,9 +244,10 @@ def drain_rows(outcome: Outcome, end_state: DrainEndState, scope: FixScope) -> I
     yield from doubt_rows(worse_effects)
 
     # Preemptions are listed only if they do more harm than without the fix.
-    newly_broken_budgets = set(outcome.broken_budgets) - set(baseline.broken_budgets)
+    broken_anyway = baseline.preemptions.broken_budgets
+    newly_broken_budgets = set(outcome.preemptions.broken_budgets).difference(broken_anyway)
     going_down = {effect.workload for effect in worse_effects if effect.has_outage}
-    causes_outage = any(pod.workload in going_down for pod in outcome.preempted_pods)
+    causes_outage = any(pod.workload in going_down for pod in outcome.preemptions.pods)
     if newly_broken_budgets or causes_outage or set(outcome.victims) - set(baseline.victims):
         yield from eviction_rows(outcome, scope, with_fates=False)
     if outcome.assumptions:

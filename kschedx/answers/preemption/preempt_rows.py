@@ -24,9 +24,9 @@ from kschedx.output.reports.explanation import ReportedDiagnosis
 from kschedx.output.reports.preempt_dry_run import PreemptionDryRun
 from kschedx.output.reports.victim_table import VictimTable, victim_table
 from kschedx.output.reports.victims import EvictedPod, HigherPriority
-from kschedx.replay.simulate.effect import BARE_POD
+from kschedx.replay.simulate.effect import BARE_POD, Effect
 from kschedx.replay.simulate.outcome import Outcome
-from kschedx.replay.simulate.victim import Aftermath, PreemptedPod
+from kschedx.replay.simulate.victim import Aftermath, PreemptedPod, Preemptions
 from kschedx.rows.evictions import eviction_rows, rows_beside_victims, victim_rows
 from kschedx.rows.outcomes import what_stops_the_rest, why_uncertain
 from kschedx.rows.row import Label, Row
@@ -80,7 +80,8 @@ def describe_victims(
     if not table.pods:  # Only pods that are Pending now are evicted, after they have started.
         return Victims((*rows, *eviction_rows(outcome, scope, Label.PREEMPTION)))
     rows += rows_beside_victims(outcome, scope)
-    if dry_run.budgets_read and not (outcome.broken_budgets or outcome.budgets_at_risk):
+    budgets = outcome.preemptions.broken_budgets + outcome.preemptions.budgets_at_risk
+    if dry_run.budgets_read and not budgets:
         rows.append(Row(Label.PREEMPTION, "breaks no PodDisruptionBudget", is_from_simulation=True))
     if scope.cluster.snapshot.lacks_pods:
         rows.append(Row(Label.UNSURE, "the input lacks some pods, so others may be evicted"))
@@ -99,7 +100,7 @@ def rows_repeating_table(
     of_table = result.outcome_of_evictions
     if not (of_fix and of_table and victims.table.pods):
         return ()
-    if of_fix.harm_key != of_table.harm_key:
+    if of_fix.preemptions.harm_key != of_table.preemptions.harm_key:
         return ()
     return tuple(victim_rows(of_fix, scope))
 
@@ -114,13 +115,11 @@ def _with_tied_victims(outcome: Outcome, dry_run: PreemptionDryRun, scope: FixSc
             keys.update(pod.key for pod in candidate.equals)
     pods = scope.cluster.snapshot.all(Pod)
     keys = {key for key in keys if key in pods and not pods[key].terminating}
-    workloads = {*outcome.evicted_instead, *(_workload_of(key, scope) for key in keys)}
-    workloads.difference_update(victim.workload for victim in outcome.preempted_pods)
-    return replace(
-        outcome,
-        possible_victims=outcome.possible_victims | keys,
-        evicted_instead=tuple(sorted(workloads)),
-    )
+    known = outcome.preemptions
+    workloads = {*known.evicted_instead, *(_workload_of(key, scope) for key in keys)}
+    spared = tuple(sorted(workloads.difference(victim.workload for victim in known.pods)))
+    tied = replace(known, possible_victims=known.possible_victims | keys, evicted_instead=spared)
+    return replace(outcome, preemptions=tied)
 
 
 def _diagnosis_rows(result: PreemptionResult, diagnosis: ReportedDiagnosis) -> Iterator[Row]:
@@ -184,18 +183,13 @@ def _outcome_of_dry_run(
         pods for name in namespaces for pods in scope.cluster.pods_in_namespace(name).values()
     )
     sizes = Counter(_workload_of(pod.key, scope) for pods in on_nodes for pod in pods)
-    # The dry run is about one pod, which gets its node.
-    return Outcome(
-        _workload_of(dry_run.pod.key, scope),
-        wanted=1,
-        ready=1,
-        ready_before=0,
-        lowest_ready=0,
-        waiting=1,
-        placed=1,
+    preemptions = Preemptions(
+        tuple(_as_preempted(victim, sizes, scope) for victim in evicted),
         broken_budgets=higher.budgets_violated if higher else dry_run.budgets_violated,
-        preempted_pods=tuple(_as_preempted(victim, sizes, scope) for victim in evicted),
     )
+    # The dry run is about one pod, which gets its node.
+    effect = Effect.of(_workload_of(dry_run.pod.key, scope), wanted=1)
+    return Outcome(effect, ready=1, waiting=1, placed=1, preemptions=preemptions)
 
 
 def _as_preempted(victim: EvictedPod, sizes: Counter[ObjectName], scope: FixScope) -> PreemptedPod:

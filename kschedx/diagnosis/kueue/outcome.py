@@ -13,7 +13,8 @@ from kschedx.diagnosis.kueue.diagnoses import AdmissionNotChecked, QuotaUsed
 from kschedx.diagnosis.kueue.diagnosis import AdmissionDiagnosis
 from kschedx.diagnosis.kueue.evidence import AdmissionEvidence
 from kschedx.model.cluster.wording.references import ObjectName
-from kschedx.replay.simulate.outcome import AdmissionStage, Outcome, QueueEndState, Stop, StopCode
+from kschedx.replay.simulate.effect import Effect, Range, Stop, StopCode
+from kschedx.replay.simulate.outcome import AdmissionStage, Outcome, QueueEndState
 
 
 def newly_evicted(before: AdmissionEvidence, after: AdmissionEvidence) -> tuple[str, ...]:
@@ -38,16 +39,8 @@ def admission_outcome(
     pod_count = len(after.siblings) if len(after.siblings) > 1 else after.queued_job.pod_count
     evicted = tuple(dict.fromkeys(map(after.describe_workload, evicted_keys)))
     end_state = QueueEndState(AdmissionStage.WAITS, evicted=evicted)
-    outcome = Outcome(
-        workload=ObjectName(*after.queued_job.owner),
-        wanted=pod_count,
-        ready=0,
-        ready_before=0,
-        lowest_ready=0,
-        waiting=pod_count,
-        placed=0,
-        queue=end_state,
-    )
+    effect = Effect.of(ObjectName(*after.queued_job.owner), wanted=pod_count)
+    outcome = Outcome(effect, ready=0, waiting=pod_count, placed=0, queue=end_state)
     if isinstance(diagnosis, AdmissionNotChecked):
         return replace(outcome, not_checked=diagnosis.reason(after))
 
@@ -109,6 +102,7 @@ def _outcome_with_quota(
             is_rescue_by_preemption=fit.preempts,
         )
     end_state = replace(end_state, stage=stage, admitted=admitted_count)
+    effect = replace(outcome.own_effect, after=Range.of(placed))
     return replace(
-        outcome, ready=placed, ready_after=placed, placed=placed, stop=stop, queue=end_state
+        outcome, own_effect=effect, ready=placed, placed=placed, stop=stop, queue=end_state
     )

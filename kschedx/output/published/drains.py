@@ -191,7 +191,10 @@ class DrainRunJson(Record):
             seconds=run.seconds,
             workloads=tuple(
                 WorkloadReadinessJson.convert(
-                    outcome, reason=why_short(outcome), recreated=not outcome.not_checked
+                    outcome.own_effect,
+                    outcome.pending_replacements,
+                    why_short(outcome),
+                    recreated=not outcome.not_checked,
                 )
                 for outcome in run.workloads
             ),

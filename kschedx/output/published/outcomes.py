@@ -9,7 +9,7 @@ from kschedx.model.cluster.clock import Seconds
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.cluster.workloads.ownership import Owner
 from kschedx.output.published.forms import published_form_of
-from kschedx.replay.simulate.effect import Effect, Range
+from kschedx.replay.simulate.effect import Effect, Range, Stop, StopCode
 from kschedx.replay.simulate.events import Disruption
 from kschedx.replay.simulate.outcome import (
     AdmissionStage,
@@ -17,10 +17,8 @@ from kschedx.replay.simulate.outcome import (
     Outcome,
     PoolGrowth,
     QueueEndState,
-    Stop,
-    StopCode,
 )
-from kschedx.replay.simulate.victim import PreemptedPod, VictimsByOrder
+from kschedx.replay.simulate.victim import PreemptedPod, Preemptions, VictimsByOrder
 
 
 @published_form_of(Range)
@@ -102,13 +100,20 @@ class WorkloadReadinessJson(Record):
     """
 
     @classmethod
-    def convert(cls, outcome: Outcome, *, reason: str = "", recreated: bool = True) -> Self:
+    def convert(
+        cls,
+        effect: Effect,
+        pending: tuple[str, ...] = (),
+        reason: str = "",
+        *,
+        recreated: bool = True,
+    ) -> Self:
         return cls(
-            workload=str(outcome.workload),
-            before=outcome.ready_before,
-            lowest=outcome.lowest_ready,
-            after=outcome.ready_after,
-            pending=outcome.pending_replacements,
+            workload=str(effect.workload),
+            before=effect.before,
+            lowest=effect.lowest.min,
+            after=effect.after.min,
+            pending=pending,
             reason=reason,
             recreated=recreated,
         )
@@ -216,17 +221,17 @@ class HarmJson(Record):
     """Whether more workloads of lower priority may lose pods than `evictedInstead` can name."""
 
     @classmethod
-    def convert(cls, outcome: Outcome) -> Self:
-        victims = outcome.victims_by_order
+    def convert(cls, preemptions: Preemptions) -> Self:
+        victims = preemptions.victims_by_order
         return cls(
             losses=tuple(starmap(LossJson.convert, victims.by_workload().items())),
             fewest=victims.count.min,
             most=victims.count.max,
             fewest_pending=victims.left_pending.min,
             most_pending=victims.left_pending.max,
-            broken_budgets=outcome.always_broken_budgets,
-            budgets_at_risk=outcome.budgets_at_risk,
-            may_hit_any=outcome.may_hit_any,
+            broken_budgets=preemptions.always_broken_budgets,
+            budgets_at_risk=preemptions.budgets_at_risk,
+            may_hit_any=preemptions.may_hit_any,
         )
 
 
@@ -335,26 +340,27 @@ class OutcomeJson(Record):
 
     @classmethod
     def convert(cls, outcome: Outcome) -> Self:
+        preemptions = outcome.preemptions
         return cls(
             workload=outcome.workload,
             wanted=outcome.wanted,
             ready=outcome.ready,
-            ready_before=outcome.ready_before,
-            lowest_ready=outcome.lowest_ready,
+            ready_before=outcome.own_effect.before,
+            lowest_ready=outcome.own_effect.lowest.min,
             waiting=outcome.waiting,
             placed=outcome.placed,
-            ready_after=outcome.ready_after,
+            ready_after=outcome.own_effect.after.min,
             replaces_pods=outcome.replaces_pods,
             stop=outcome.stop,
             added_nodes=outcome.added_nodes,
             evictions=(
                 *EvictionsJson.by_owner(outcome.moved_pods, is_move=True),
-                *EvictionsJson.by_owner(outcome.preempted_pods, is_move=False),
+                *EvictionsJson.by_owner(preemptions.pods, is_move=False),
             ),
-            evicted_instead=outcome.evicted_instead,
-            cascades=outcome.cascades,
-            broken_budgets=outcome.broken_budgets,
-            harm_range=HarmJson.convert(outcome) if outcome.preempted_by_order else None,
+            evicted_instead=preemptions.evicted_instead,
+            cascades=preemptions.cascades,
+            broken_budgets=preemptions.broken_budgets,
+            harm_range=HarmJson.convert(preemptions) if preemptions.by_order else None,
             others_placed=outcome.others_placed,
             assumptions=outcome.assumptions,
             not_checked=outcome.not_checked,

@@ -164,6 +164,7 @@ class RolloutRunJson(Record):
 
     @classmethod
     def convert(cls, run: RolloutRun) -> Self:
+        effect = run.end_state.own_effect
         return cls(
             outcome=RolloutOutcome.of(run.outcome),
             old=run.old,
@@ -182,9 +183,9 @@ class RolloutRunJson(Record):
             workload_outcome=None if run.is_refused or run.unmodelled_plugins else run.end_state,
             wanted=run.wanted,
             updated=run.updated,
-            broken_budgets=run.end_state.broken_budgets,
+            broken_budgets=run.end_state.preemptions.broken_budgets,
             displaced=run.displaced,
-            ready=None if run.is_refused else WorkloadReadinessJson.convert(run.end_state),
+            ready=None if run.is_refused else WorkloadReadinessJson.convert(effect),
             step=run.step,
         )
 

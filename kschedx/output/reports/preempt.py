@@ -174,7 +174,7 @@ class PreemptReport(PreemptionDryRun, kw_only=True):
         rollout = f"the rollout that gives it {self._assumed_class}"
         if outcome.not_checked:
             return f"It is not known whom {rollout} would evict."
-        evicted = outcome.victims_by_order.count
+        evicted = outcome.preemptions.victims_by_order.count
         victims = describe_victim_count(evicted.min, evicted.max)
         return self._with_permanent_harm(f"In {rollout}, {victims}.")
 
@@ -260,7 +260,7 @@ class PreemptReport(PreemptionDryRun, kw_only=True):
             victims = describe_victim_count(count, count)
         else:
             progress = describe_progress(outcome, self._subject)
-            evicted = outcome.victims_by_order.count
+            evicted = outcome.preemptions.victims_by_order.count
             victims = describe_victim_count(evicted.min, evicted.max)
         return self._with_permanent_harm(f"{progress}, and {victims}.")
 

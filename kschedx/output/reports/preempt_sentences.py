@@ -91,7 +91,7 @@ def _permanent_harms(
     outcome: Outcome | None, left_short: Sequence[Effect], table: VictimTable
 ) -> Iterator[tuple[ObjectName, tuple[str, str]]]:
     """Yield each workload that does not recover from the evictions, with the words for that."""
-    losses = outcome.victims_by_order.by_workload() if outcome else {}
+    losses = outcome.preemptions.victims_by_order.by_workload() if outcome else {}
     for effect in left_short:
         lost = losses.get(effect.workload)
         if lost and lost.left_pending.min >= max(lost.workload_size, 1):

@@ -100,7 +100,7 @@ def victim_table(outcome: Outcome, cluster: ClusterView) -> VictimTable:
     """Return the table of the outcome's victims. `cluster` is the state before the evictions."""
     order = list(AFTERMATH_WORDS)
     victims = sorted(
-        outcome.preempted_pods,
+        outcome.preemptions.pods,
         key=lambda pod: (order.index(pod.aftermath), pod.owner_size > 1, pod.key),
     )
     has_priorities = PRIORITY not in cluster.snapshot.unknown_fields_in(Pod)
@@ -128,7 +128,7 @@ def victim_table(outcome: Outcome, cluster: ClusterView) -> VictimTable:
             then="; ".join((words, *remarks)),
         )
         lines.append(line)
-    may_hit_any = outcome.may_hit_any or (has_late_pod and outcome.waiting > 1)
+    may_hit_any = outcome.preemptions.may_hit_any or (has_late_pod and outcome.waiting > 1)
     chance = _describe_chance(outcome, victims, may_hit_any=may_hit_any) if lines else ""
     return table_of_lines(lines, chance)
 
@@ -162,14 +162,15 @@ def _describe_chance(
     outcome: Outcome, victims: Sequence[PreemptedPod], *, may_hit_any: bool
 ) -> str:
     """Return the sentence on who else may be hit; empty if the victims are certain."""
-    count = outcome.victims_by_order.count
-    other_pods = outcome.possible_victims.difference(victim.key for victim in victims)
-    if not (other_pods or outcome.evicted_instead or may_hit_any or count.min < count.max):
+    preemptions = outcome.preemptions
+    count = preemptions.victims_by_order.count
+    other_pods = preemptions.possible_victims.difference(victim.key for victim in victims)
+    if not (other_pods or preemptions.evicted_instead or may_hit_any or count.min < count.max):
         return ""
     opening = f"Chance picks the {inflect(count.max, 'victim', 'victims')}, and this is one run."
     # The workloads that may end up short come first, as the list may be cut.
-    short = {pod.workload for pod in outcome.victims_by_order.pods if pod.returns is False}
-    others = sorted(outcome.evicted_instead, key=lambda name: (name not in short, name))
+    short = {pod.workload for pod in preemptions.victims_by_order.pods if pod.returns is False}
+    others = sorted(preemptions.evicted_instead, key=lambda name: (name not in short, name))
     names = [name.key for name in others if name != outcome.workload]
     if may_hit_any:
         such_as = f", such as those of {join_few_names(names, 'or')}" if names else ""

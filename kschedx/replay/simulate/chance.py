@@ -27,6 +27,7 @@ from kschedx.replay.simulate.live_pod import LivePod
 from kschedx.replay.simulate.orders import Choices, seed_of
 from kschedx.replay.simulate.other_pods import may_run_on
 from kschedx.replay.simulate.outcome import Outcome
+from kschedx.replay.simulate.victim import Preemptions
 from kschedx.replay.simulate.victim_reader import victims_by_owner
 from kschedx.replay.simulate.world import World
 
@@ -128,8 +129,9 @@ class VictimSearch:
     def __init__(self, outcomes: Sequence[Outcome], world: World) -> None:
         """`outcomes` are those known so far, and `world` is the end state of the first one."""
         self._outcomes = list(outcomes)
-        self._combined = outcomes[0].with_victims_of(outcomes)
-        self._distinct_harms = {outcome.harm_key for outcome in outcomes}
+        self._runs = [outcome.preemptions for outcome in outcomes]
+        self._combined = self._runs[0].with_victims_of(self._runs)
+        self._distinct_harms = {run.harm_key for run in self._runs}
         self._preemptors = _preemptors(world)
         self._has_several_preemptions = world.evictions.total() > 1
         self._is_large_cluster = len(world.cluster.nodes) > MAX_NODES_FOR_SAMPLING
@@ -140,10 +142,9 @@ class VictimSearch:
     @property
     def is_settled(self) -> bool:
         """Whether further samples are unlikely to widen the range of the harm."""
-        victims_may_vary = self._has_several_preemptions or any(
-            outcome.evicted_instead for outcome in self._outcomes
-        )
-        if not (self._combined.may_preempt and victims_may_vary):
+        has_alternatives = any(run.evicted_instead for run in self._runs)
+        victims_may_vary = self._has_several_preemptions or has_alternatives
+        if not (any(self._combined.by_order) and victims_may_vary):
             return True
         needed = SAMPLES_WITHOUT_CHANGE + _SAMPLES_PER_OUTCOME * len(self._distinct_harms)
         return self._sample_count - self._last_sample_with_new_harm >= needed
@@ -161,10 +162,11 @@ class VictimSearch:
         """Record the outcome and the end state of one more sample."""
         self._sample_count += 1
         self._outcomes.append(outcome)
-        self._distinct_harms.add(outcome.harm_key)
+        self._runs.append(outcome.preemptions)
+        self._distinct_harms.add(outcome.preemptions.harm_key)
         self._preemptors |= _preemptors(world)
         previous = self._combined
-        self._combined = outcome.with_victims_of(self._outcomes)
+        self._combined = outcome.preemptions.with_victims_of(self._runs)
         if self._combined.harm_key != previous.harm_key:
             self._last_sample_with_new_harm = self._sample_count
 
@@ -174,14 +176,12 @@ class VictimSearch:
         `before` is the cluster in which to look for possible victims.
         """
         outcome = Outcome.worst_of(self._outcomes)
-        # `has_varying_victims`: the victims differ between orders. `cascades`: victims preempt in
-        # turn.
-        may_have_missed_victims = outcome.has_varying_victims or (
-            outcome.cascades and not self.is_settled
-        )
+        preemptions = outcome.preemptions
+        may_cascade_further = preemptions.cascades and not self.is_settled
+        may_have_missed_victims = preemptions.has_varying_victims or may_cascade_further
         if self._has_several_preemptions and may_have_missed_victims:
-            return _with_all_at_risk(outcome, list(self._preemptors.values()), before)
-        return outcome
+            preemptions = _with_all_at_risk(preemptions, list(self._preemptors.values()), before)
+        return replace(outcome, preemptions=preemptions)
 
 
 def _preemptors(world: World) -> dict[Owner | str, PodView]:
@@ -191,13 +191,13 @@ def _preemptors(world: World) -> dict[Owner | str, PodView]:
 
 
 def _with_all_at_risk(
-    outcome: Outcome, preemptors: Sequence[PodView], before: InitialState
-) -> Outcome:
+    sampled: Preemptions, preemptors: Sequence[PodView], before: InitialState
+) -> Preemptions:
     """Add the workloads and budgets that `preemptors` may hit in orders that were not simulated."""
-    victims = outcome.victims_by_order
-    outcome = replace(outcome, preempted_by_order=victims.orders)
+    victims = sampled.victims_by_order
+    sampled = replace(sampled, by_order=victims.orders)
     possible_victims = list(islice(_possible_victims(preemptors, before), _MAX_PODS_AT_RISK))
-    may_hit_any = replace(outcome, may_hit_any=True)
+    may_hit_any = replace(sampled, may_hit_any=True)
     if len(possible_victims) == _MAX_PODS_AT_RISK:
         return may_hit_any
     already_hit = {pod.workload for pod in victims.pods}
@@ -206,12 +206,12 @@ def _with_all_at_risk(
     if len(at_risk) > _MAX_WORKLOADS_AT_RISK:
         return may_hit_any
 
-    workloads = {*outcome.evicted_instead, *(pods[0].workload for pods in at_risk)}
+    workloads = {*sampled.evicted_instead, *(pods[0].workload for pods in at_risk)}
     pod_keys = (pod.key for pods in at_risk for pod in pods)
-    budgets = {*outcome.budgets_at_risk, *_budgets_broken_by_evicting(pod_keys, before)}
-    budgets.difference_update(outcome.always_broken_budgets)
+    budgets = {*sampled.budgets_at_risk, *_budgets_broken_by_evicting(pod_keys, before)}
+    budgets.difference_update(sampled.always_broken_budgets)
     return replace(
-        outcome, evicted_instead=tuple(sorted(workloads)), budgets_at_risk=tuple(sorted(budgets))
+        sampled, evicted_instead=tuple(sorted(workloads)), budgets_at_risk=tuple(sorted(budgets))
     )
 
 

@@ -8,6 +8,7 @@ bystander is a workload that loses pods to a change that is not about it.
 
 from __future__ import annotations
 
+import enum
 from collections.abc import Iterable, Sequence
 from typing import Final
 
@@ -34,6 +35,37 @@ class Range(Record):
     def across(cls, ranges: Sequence[Range]) -> Range:
         """Return the smallest range that contains all of `ranges`."""
         return cls(min(part.min for part in ranges), max(part.max for part in ranges))
+
+
+class StopCode(enum.StrEnum):
+    """What keeps a workload from having all its pods Ready at the wanted revision."""
+
+    NO_NODE = "no-node"
+    """A pod stays Pending, because the scheduler gives it no node."""
+    REFUSED = "refused"
+    """The API server refuses the next pod, as for a quota."""
+    CANNOT_START = "cannot-start"
+    """A pod gets a node, but no volume or no kubelet."""
+    NOT_READY = "not-ready"
+    """A pod that was not Ready on its node before stays so."""
+    HELD = "held"
+    """A setting keeps old pods on purpose, such as a partition."""
+    STALLED = "stalled"
+    """The controller replaces or creates no more pods."""
+    QUEUED = "queued"
+    """Kueue does not admit the pods."""
+
+
+class Stop(Record):
+    """What keeps the rest of a workload's pods from becoming Ready at the wanted revision."""
+
+    code: StopCode
+    pod: str = ""
+    """The pod that the workload waits for, as "namespace/name"; empty if there is none."""
+    reason: str = ""
+    """Why the scheduler, API server or kubelet rejects the pod, or what else holds it."""
+    blocked_object_noun: str = "pod"
+    """What cannot be created or started. A quota may also refuse a ReplicaSet."""
 
 
 class Effect(Record):
@@ -70,6 +102,16 @@ class Effect(Record):
     """Like `down_seconds`, but the total time with fewer Ready pods than `expected_ready_count`."""
     failure_reason: str = ""
     """Why the loss of a pod fails the workload for good, as it can a Job; empty if it does not."""
+    stop: Stop | None = None
+    """What obstructs its rollout in some order of events. Only `Outcome.neighbours` have one."""
+    is_stop_certain: bool = False
+    """Whether the rollout is known to get stuck in every order of events."""
+
+    @classmethod
+    def of(cls, workload: ObjectName, *, wanted: int, before: int = 0, after: int = 0) -> Effect:
+        """Return an effect that was not simulated, in which the workload loses no Ready pod."""
+        owner = Owner(workload.kind, workload.namespace, workload.name)
+        return cls(workload, owner, wanted, before, Range.of(before), Range.of(after), Range.of(0))
 
     @property
     def expected_ready_count(self) -> int:
@@ -127,12 +169,15 @@ class Effect(Record):
         after = Range(self.lowest.min, self.after.max)
         return replace(self, after=after, not_checked=why, down_seconds=0, dip_seconds=0)
 
+    def dropping_to(self, ready: int) -> Effect:
+        """Return this effect with at most `ready` Ready pods at the lowest, in every order."""
+        lowest = Range(min(self.lowest.min, ready), min(self.lowest.max, ready))
+        return replace(self, lowest=lowest)
+
     def as_untouched(self) -> Effect:
         """Return the effect in an order of events that spares the workload."""
-        unchanged = Range.of(self.before)
-        return Effect(
-            self.workload, self.owner, self.wanted, self.before, unchanged, unchanged, Range.of(0)
-        )
+        spared = Effect.of(self.workload, wanted=self.wanted, before=self.before, after=self.before)
+        return replace(spared, owner=self.owner)
 
 
 def harmed_effects(effects: Iterable[Effect]) -> tuple[Effect, ...]:
@@ -202,6 +247,7 @@ def _combine_for_workload(effects: Sequence[Effect], order_count: int) -> Effect
     first = effects[0]
     with_spared = [*effects, first.as_untouched()] if len(effects) < order_count else effects
     disruptions = {disruption for effect in effects for disruption in effect.disruptions}
+    stuck = (effect for effect in effects if effect.stop)
     return replace(
         first,
         lowest=Range.across([effect.lowest for effect in with_spared]),
@@ -215,4 +261,6 @@ def _combine_for_workload(effects: Sequence[Effect], order_count: int) -> Effect
         unplaced_count=max(effect.unplaced_count for effect in effects),
         down_seconds=max(effect.down_seconds for effect in effects),
         dip_seconds=max(effect.dip_seconds for effect in effects),
+        stop=min(stuck, key=lambda effect: effect.after.min, default=first).stop,
+        is_stop_certain=all(effect.is_stop_certain for effect in with_spared),
     )

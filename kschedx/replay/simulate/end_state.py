@@ -32,7 +32,7 @@ from kschedx.replay.engine.causes.simulation import Assumed, Unknown
 from kschedx.replay.simulate.autoscaler import autoscaler_of_node
 from kschedx.replay.simulate.controllers.controller import Controller
 from kschedx.replay.simulate.controllers.kinds import controller_of
-from kschedx.replay.simulate.effect import Effect, Range, worst_first
+from kschedx.replay.simulate.effect import Effect, Range, Stop, StopCode, worst_first
 from kschedx.replay.simulate.effect_reader import (
     EffectReader,
     active_pods_of,
@@ -42,10 +42,10 @@ from kschedx.replay.simulate.effect_reader import (
 from kschedx.replay.simulate.events import Disruption, SimulationEvent
 from kschedx.replay.simulate.initial_state import InitialState
 from kschedx.replay.simulate.live_pod import LivePod
-from kschedx.replay.simulate.outcome import Outcome, PoolGrowth, Stop, StopCode
+from kschedx.replay.simulate.outcome import Outcome, PoolGrowth
 from kschedx.replay.simulate.scheduling import why_pending
 from kschedx.replay.simulate.store import ObjectStore
-from kschedx.replay.simulate.victim import Aftermath, PreemptedPod, count_left_pending
+from kschedx.replay.simulate.victim import Aftermath, PreemptedPod, Preemptions, count_left_pending
 from kschedx.replay.simulate.victim_reader import victims_by_owner, with_aftermaths
 from kschedx.replay.simulate.world import World
 
@@ -79,27 +79,27 @@ class EndState(Record, dict=True):
         # The waiting pods are those that were Pending before, and those that did not exist yet.
         most_wanted = max(self._wanted, self._wanted_before)
         waiting = min(max(len(pods_before), self._wanted) - len(had_node), most_wanted)
-        ready_before, lowest_ready, ready_after = self._ready_counts()
         # A surge pod that the fix's rollout adds is none of those that waited.
         needed = max(min(len(pods_before), len(self._final_pods)), self._wanted)
         still_waiting = max(0, needed - sum(bool(live.node) for live in self._final_pods))
         # A pod that a lower number of replicas removes gets no node, and lacks none.
         waiting -= min(waiting, max(0, self._wanted_before - self._wanted))
+        possible_victims = *self._victims, *self._equal_pods
         return Outcome(
-            ObjectName(*self.owner),
-            self._wanted,
+            replace(self._own_effect(), workload=ObjectName(*self.owner), wanted=self._wanted),
             ready=sum(live.ready for live in self._updated_pods),
-            ready_before=ready_before,
-            lowest_ready=lowest_ready,
             waiting=waiting,
             placed=max(0, waiting - still_waiting, min(waiting, self._count_bound(pods_before))),
-            ready_after=ready_after,
             replaces_pods=len(self._only_updated(had_node)) < len(had_node) or self._restarts_pods,
             stop=self._find_stop(),
             added_nodes=tuple(self._added_nodes()),
-            evicted_instead=self._alternative_victims(),
-            cascades=self._cascades,
-            broken_budgets=self._broken_budgets(),
+            preemptions=Preemptions(
+                tuple(self._preempted_pods()),
+                possible_victims=frozenset(live.key for live in possible_victims if live.active),
+                evicted_instead=self._alternative_victims(),
+                cascades=self._cascades,
+                broken_budgets=self._broken_budgets(),
+            ),
             others_placed=tuple(self._other_pods_placed()),
             assumptions=tuple(self._assumptions()),
             not_checked=self._why_not_checked(),
@@ -112,10 +112,6 @@ class EndState(Record, dict=True):
             ),
             only_swaps_pods=self._only_swaps_pods(pods_before),
             effects=self._effects(),
-            preempted_pods=tuple(self._preempted_pods()),
-            possible_victims=frozenset(
-                live.key for live in (*self._victims, *self._equal_pods) if live.active
-            ),
         )
 
     def _assumptions(self) -> Iterator[str]:
@@ -212,10 +208,8 @@ class EndState(Record, dict=True):
     def _events(self) -> Sequence[SimulationEvent]:
         return self.world.events if self.events is None else self.events
 
-    def _ready_counts(self) -> tuple[int, int, int]:
-        """Return the number of Ready pods before, at its lowest, and in the end."""
-        effect = self._reader.effect_on(self.owner)
-        return effect.before, effect.lowest.min, effect.after.min
+    def _own_effect(self) -> Effect:
+        return self._reader.effect_on(self.owner)
 
     def _find_stop(self) -> Stop | None:
         """Return what keeps the workload from having all pods updated and Ready; else None."""
@@ -431,12 +425,14 @@ class GroupEndState(EndState, kw_only=True):
     def _is_own_event(self, event: SimulationEvent) -> bool:
         return event.pod.key in self.keys
 
-    def _ready_counts(self) -> tuple[int, int, int]:
+    def _own_effect(self) -> Effect:
         ready_in = self._reader.ready_identities
         ready_before = len(ready_in(self._pods_in(self.before.store)))
         ready_at_start = ready_in(self._pods_in(self.world.initial.store))
         timeline, ready_after = ready_counts(ready_at_start, self._own_events)
-        return ready_before, min(ready_before, *(count for _, count in timeline)), ready_after
+        name = ObjectName(*self.owner)
+        effect = Effect.of(name, wanted=self._wanted, before=ready_before, after=ready_after)
+        return effect.dropping_to(min(count for _, count in timeline))
 
     @cached_property
     def _controller(self) -> None:
@@ -467,16 +463,16 @@ def add_moved_pods(
     other nodes. `keys` are these pods. Those in `not_replaced` are stopped, and do not come back.
     """
     moves = _moves(keys, before, not_replaced)
-    lowest = outcome.lowest_ready
+    own_effect = outcome.own_effect
     if any(pods[0].workload == outcome.workload for pods in moves.values()):
-        lowest = max(0, min(lowest, outcome.ready_before - 1))
+        own_effect = own_effect.dropping_to(max(0, own_effect.before - 1))
     effects = {effect.owner: effect for effect in outcome.effects}
     for owner, pods in moves.items():
         effects[owner] = _effect_with_move(effects.get(owner), owner, pods, before)
     return replace(
         outcome,
         effects=worst_first(effects.values()),
-        lowest_ready=lowest,
+        own_effect=own_effect,
         moved_pods=tuple(chain.from_iterable(moves.values())),
         otherwise=outcome.otherwise
         and add_moved_pods(outcome.otherwise, keys, before, not_replaced),
@@ -530,10 +526,8 @@ def _effect_with_move(
     if effect is None:
         after = Range.of(max(0, ready - count_left_pending(moved)))
         effect = Effect(moved[0].workload, owner, len(pods), ready, after, after, Range.of(0))
-    lowest = max(0, ready - 1)  # the pods are moved one at a time
     return replace(
-        effect,
-        lowest=Range(min(effect.lowest.min, lowest), min(effect.lowest.max, lowest)),
+        effect.dropping_to(max(0, ready - 1)),  # the pods are moved one at a time
         evicted=Range(effect.evicted.min + count, effect.evicted.max + count),
         disruptions=(Disruption.EVICTED, *effect.disruptions),
     )

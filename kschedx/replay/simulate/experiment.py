@@ -45,12 +45,12 @@ from kschedx.replay.simulate.change import (
 from kschedx.replay.simulate.conditions import Conditions
 from kschedx.replay.simulate.control_plane import ControlPlane
 from kschedx.replay.simulate.controllers.kinds import controller_of, why_not_simulated
-from kschedx.replay.simulate.effect import BARE_POD, Range
+from kschedx.replay.simulate.effect import BARE_POD, Range, Stop, StopCode
 from kschedx.replay.simulate.effect_reader import active_pods_of
 from kschedx.replay.simulate.end_state import GroupEndState, read_outcome
 from kschedx.replay.simulate.initial_state import InitialState
 from kschedx.replay.simulate.orders import Choices
-from kschedx.replay.simulate.outcome import Outcome, Stop, StopCode, StuckNeighbour
+from kschedx.replay.simulate.outcome import Outcome
 from kschedx.replay.simulate.placing import may_take_node
 from kschedx.replay.simulate.run import Result, run
 from kschedx.replay.simulate.simulation import Simulation
@@ -206,11 +206,8 @@ class Experiment(Record, dict=True):
             ).outcome()
         mark_unknown_scale_ups(world, [*active_pods_of(self.owner, world.store), *replacements])
         outcome = read_outcome(world, self.owner, self.before)
-        other_outcomes = (
-            read_outcome(world, Owner.of(item), self.before) for item in self.other_workloads
-        )
-        stuck_neighbours = tuple(filter(None, map(StuckNeighbour.of, other_outcomes)))
-        return replace(outcome, other_stuck_rollouts=stuck_neighbours)
+        others = (read_outcome(world, Owner.of(item), self.before) for item in self.other_workloads)
+        return replace(outcome, neighbours=tuple(map(Outcome.as_neighbour, others)))
 
     def _outcome_over_all_orders(
         self, first: Outcome, world: World, wanted: WantedOutcome

@@ -5,83 +5,15 @@ are preempted". Fixes are judged by their outcomes. Kubernetes leaves the order 
 so several orders are simulated, and `Outcome.worst_of` combines their outcomes.
 """
 
-from __future__ import annotations
-
 import enum
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable
 from typing import Final
 
 from kschedx.base.record import Record, replace
 from kschedx.model.cluster.clock import Seconds
 from kschedx.model.cluster.wording.references import ObjectName
-from kschedx.replay.simulate.effect import Effect, Range, combine_across_orders
-from kschedx.replay.simulate.victim import (
-    PreemptedPod,
-    VictimsByOrder,
-    count_left_pending,
-    victims_across,
-)
-
-
-class StopCode(enum.StrEnum):
-    """What keeps a workload from having all its pods Ready at the wanted revision."""
-
-    NO_NODE = "no-node"
-    """A pod stays Pending, because the scheduler gives it no node."""
-    REFUSED = "refused"
-    """The API server refuses the next pod, as for a quota."""
-    CANNOT_START = "cannot-start"
-    """A pod gets a node, but no volume or no kubelet."""
-    NOT_READY = "not-ready"
-    """A pod that was not Ready on its node before stays so."""
-    HELD = "held"
-    """A setting keeps old pods on purpose, such as a partition."""
-    STALLED = "stalled"
-    """The controller replaces or creates no more pods."""
-    QUEUED = "queued"
-    """Kueue does not admit the pods."""
-
-
-class Stop(Record):
-    """What keeps the rest of a workload's pods from becoming Ready at the wanted revision."""
-
-    code: StopCode
-    pod: str = ""
-    """The pod that the workload waits for, as "namespace/name"; empty if there is none."""
-    reason: str = ""
-    """Why the scheduler, API server or kubelet rejects the pod, or what else holds it."""
-    blocked_object_noun: str = "pod"
-    """What cannot be created or started. A quota may also refuse a ReplicaSet."""
-
-
-class StuckNeighbour(Record):
-    """A rollout of another workload that a fix starts, and that does not complete."""
-
-    workload: ObjectName
-    stop: Stop
-    ready: int
-    """The number of its Ready pods in the end, of any revision."""
-    wanted: int
-    is_certain: bool
-    """Whether the rollout is known to get stuck in every simulated order of events."""
-
-    @classmethod
-    def of(cls, outcome: Outcome) -> StuckNeighbour | None:
-        """Return the stuck rollout that an outcome describes; None if nothing obstructs it."""
-        stop = outcome.stop
-        if stop is None or stop.code in _HARMLESS_STOPS:
-            return None
-        is_certain = not outcome.not_checked
-        return cls(outcome.workload, stop, outcome.ready_after, outcome.wanted, is_certain)
-
-    @classmethod
-    def across(cls, runs: Sequence[Outcome]) -> Iterator[StuckNeighbour]:
-        """Yield the worst end of each rollout that gets stuck in any order of events."""
-        stuck = [neighbour for run in runs for neighbour in run.other_stuck_rollouts]
-        for workload in sorted({neighbour.workload for neighbour in stuck}):
-            ends = [neighbour for neighbour in stuck if neighbour.workload == workload]
-            is_certain = sum(end.is_certain for end in ends) == len(runs)
-            yield replace(min(ends, key=lambda end: end.ready), is_certain=is_certain)
+from kschedx.replay.simulate.effect import Effect, Stop, StopCode, combine_across_orders
+from kschedx.replay.simulate.victim import PreemptedPod, Preemptions
 
 
 class PoolGrowth(Record):
@@ -143,33 +75,21 @@ class DrainEndState(Record):
 class Outcome(Record):
     """How far a workload gets in a simulation that runs until nothing changes."""
 
-    workload: ObjectName
-    wanted: int
+    own_effect: Effect
+    """The workload's Ready pods, of any revision. Its `after` is that of this order of events."""
     ready: int
     """The number of pods that are Ready at the wanted revision in the end."""
-    ready_before: int
-    lowest_ready: int
-    """The lowest number of Ready pods of any revision, at any time and in any order of events."""
     waiting: int
     """The number of pods that lacked a node before, or were not created."""
     placed: int
     """The number of the waiting pods that get a node."""
-    ready_after: int = 0
-    """The number of Ready pods in the end, of any revision."""
     replaces_pods: bool = False
     """Whether it takes a rollout, because pods of an older revision had a node."""
     stop: Stop | None = None
     """What stops the remaining pods; None if all pods are Ready at the wanted revision."""
     added_nodes: tuple[PoolGrowth, ...] = ()
     """The nodes that autoscalers add, and that the workload's or the evicted pods get."""
-    evicted_instead: tuple[ObjectName, ...] = ()
-    """Further workloads whose pods the scheduler may choose as victims instead."""
-    cascades: bool = False
-    """Whether evicted pods preempt in turn."""
-    broken_budgets: tuple[str, ...] = ()
-    """The PodDisruptionBudgets that the evictions violate, as "namespace/name"."""
-    budgets_at_risk: tuple[str, ...] = ()
-    """The PodDisruptionBudgets that may break or not, depending on the order of events."""
+    preemptions: Preemptions = Preemptions()
     others_placed: tuple[str, ...] = ()
     """The waiting pods of other workloads that get a new or changed node."""
     assumptions: tuple[str, ...] = ()
@@ -193,18 +113,18 @@ class Outcome(Record):
     """The replacements of drained pods that get no node."""
     effects: tuple[Effect, ...] = ()
     """The effects on this workload and on those that lose pods to it, the worst first."""
-    other_stuck_rollouts: tuple[StuckNeighbour, ...] = ()
-    """The rollouts of other workloads that the fix starts, and that get stuck."""
-    preempted_pods: tuple[PreemptedPod, ...] = ()
-    """Each victim of preemption in this order of events."""
-    preempted_by_order: tuple[tuple[PreemptedPod, ...], ...] = ()
-    """The victims in each order of events; empty if the order does not change the harm."""
+    neighbours: tuple[Effect, ...] = ()
+    """The effects on the other workloads that the fix changes, each with its `stop`."""
     moved_pods: tuple[PreemptedPod, ...] = ()
     """The pods that a fix itself evicts."""
-    may_hit_any: bool = False
-    """Whether more workloads of lower priority may lose pods than `evicted_instead` can name."""
-    possible_victims: frozenset[str] = frozenset()
-    """The pods that are preempted in any order of events, or are as good a choice as those."""
+
+    @property
+    def workload(self) -> ObjectName:
+        return self.own_effect.workload
+
+    @property
+    def wanted(self) -> int:
+        return self.own_effect.wanted
 
     @property
     def reaches_goal(self) -> bool:
@@ -242,46 +162,24 @@ class Outcome(Record):
     @property
     def victims(self) -> tuple[str, ...]:
         """The preempted pods, as "namespace/name"."""
-        return tuple(pod.key for pod in self.preempted_pods)
-
-    @property
-    def left_pending(self) -> int:
-        """The number of preempted pods whose replacements are known to get no node."""
-        return count_left_pending(self.preempted_pods)
-
-    @property
-    def victims_by_order(self) -> VictimsByOrder:
-        return VictimsByOrder(self.preempted_by_order or (self.preempted_pods,))
+        return tuple(pod.key for pod in self.preemptions.pods)
 
     @property
     def may_preempt(self) -> bool:
         """Whether a pod is preempted in some order of events."""
-        return any(self.preempted_by_order or self.preempted_pods)
+        return any(self.preemptions.by_order or self.preemptions.pods)
 
     @property
-    def has_varying_victims(self) -> bool:
-        """Whether the victims depend on the order of events, and are not always a single pod."""
-        return bool(self.preempted_by_order) and self.victims_by_order.count != Range.of(1)
+    def other_stuck_rollouts(self) -> list[tuple[Effect, Stop]]:
+        """The neighbours whose rollouts get stuck, in the order of their names."""
+        by_name = sorted(self.neighbours, key=lambda effect: effect.workload)
+        return [(effect, effect.stop) for effect in by_name if effect.stop]
 
-    @property
-    def always_broken_budgets(self) -> tuple[str, ...]:
-        """The PodDisruptionBudgets that break in every order of events."""
-        return tuple(sorted(set(self.broken_budgets).difference(self.budgets_at_risk)))
-
-    @property
-    def harm_key(self) -> object:
-        """A key that is equal for outcomes whose preemptions cost the same."""
-        budgets = self.always_broken_budgets, self.budgets_at_risk
-        return self.victims_by_order.summary_key, budgets, self.may_hit_any
-
-    def with_victims_of(self, runs: Sequence[Outcome]) -> Outcome:
-        """Return this outcome with the preemptions of all `runs`, of which it is one."""
-        budgets = [set(run.broken_budgets) for run in runs]
-        return replace(
-            self,
-            preempted_by_order=tuple(run.preempted_pods for run in runs),
-            budgets_at_risk=tuple(sorted(set.union(*budgets) - set.intersection(*budgets))),
-        )
+    def as_neighbour(self) -> Effect:
+        """Return the effect on the workload, with the stop that obstructs its rollout, if any."""
+        if self.stop is None or self.stop.code in _HARMLESS_STOPS:
+            return self.own_effect
+        return replace(self.own_effect, stop=self.stop, is_stop_certain=not self.not_checked)
 
     def is_matched_by(self, other: Outcome | None) -> bool:
         """Return whether another outcome reaches the goal, at no higher cost."""
@@ -289,7 +187,7 @@ class Outcome(Record):
             other is not None
             and other.reaches_goal
             and len(other.victims) <= len(self.victims)
-            and other.left_pending <= self.left_pending
+            and other.preemptions.left_pending <= self.preemptions.left_pending
             and len(other.displaced) <= len(self.displaced)
             and len(other.other_stuck_rollouts) <= len(self.other_stuck_rollouts)
             and other.added_node_count <= self.added_node_count
@@ -309,25 +207,16 @@ class Outcome(Record):
         runs = sorted(outcomes, key=_progress_key)
         worst = runs[0]
         best = runs[-1]
-        hit_in_any_run = {pod.workload for run in runs for pod in run.preempted_pods}
-        possibly_hit = hit_in_any_run.union(*(run.evicted_instead for run in runs))
-        hit_in_worst_run = {pod.workload for pod in worst.preempted_pods}
-        worst = replace(
+        (own_effect,) = combine_across_orders([[run.own_effect] for run in runs])
+        return replace(
             worst,
-            evicted_instead=tuple(sorted(possibly_hit - hit_in_worst_run)),
-            cascades=any(run.cascades for run in runs),
+            # The end has to agree with `ready` and `stop`, which are those of the worst run.
+            own_effect=replace(own_effect, after=worst.own_effect.after),
             effects=combine_across_orders([run.effects for run in runs]),
-            preempted_pods=tuple(victims_across([run.preempted_pods for run in runs])),
-            possible_victims=frozenset().union(*(run.possible_victims for run in runs)),
-            lowest_ready=min(run.lowest_ready for run in runs),
-            other_stuck_rollouts=tuple(StuckNeighbour.across(runs)),
+            neighbours=combine_across_orders([run.neighbours for run in runs]),
+            preemptions=Preemptions.across([run.preemptions for run in runs]),
+            otherwise=best if _progress_key(best) != _progress_key(worst) else worst.otherwise,
         )
-        with_all_victims = worst.with_victims_of(runs)
-        if with_all_victims.harm_key != worst.harm_key:
-            worst = with_all_victims
-        if len(runs) > 1 and _progress_key(best) != _progress_key(worst):
-            return replace(worst, otherwise=best)
-        return worst
 
 
 _HARMLESS_STOPS: Final = (StopCode.NOT_READY, StopCode.HELD)
@@ -336,6 +225,7 @@ _HARMLESS_STOPS: Final = (StopCode.NOT_READY, StopCode.HELD)
 
 def _progress_key(outcome: Outcome) -> tuple[int, ...]:
     """Return a sort key for outcomes, the worst first: by progress, and then by harm."""
-    harm = len(outcome.broken_budgets), len(outcome.victims), outcome.left_pending
+    preemptions = outcome.preemptions
+    harm = len(preemptions.broken_budgets), len(preemptions.pods), preemptions.left_pending
     progress = outcome.reaches_goal, outcome.placed, outcome.ready
     return *progress, *(-count for count in harm)

@@ -1,7 +1,8 @@
 """One preempted pod in a simulation, and what becomes of its replacement.
 
 Chance may decide which pods are preempted, and where their replacements go. So `VictimsByOrder`
-keeps the victims of each order of events, and counts them as ranges.
+keeps the victims of each order of events, and counts them as ranges. `Preemptions.across` combines
+all that the orders say about victims.
 """
 
 import enum
@@ -127,12 +128,79 @@ class VictimsByOrder(Record):
         return of_workloads, self.count, self.left_pending
 
 
+class Preemptions(Record):
+    """The pods that the scheduler preempts for a workload, and those that it may choose instead."""
+
+    pods: tuple[PreemptedPod, ...] = ()
+    """Each victim in one order of events."""
+    by_order: tuple[tuple[PreemptedPod, ...], ...] = ()
+    """The victims in each order of events; empty if the order does not change the harm."""
+    possible_victims: frozenset[str] = frozenset()
+    """The pods that are preempted in any order of events, or are as good a choice as those."""
+    evicted_instead: tuple[ObjectName, ...] = ()
+    """Further workloads whose pods the scheduler may choose as victims instead."""
+    may_hit_any: bool = False
+    """Whether more workloads of lower priority may lose pods than `evicted_instead` can name."""
+    cascades: bool = False
+    """Whether evicted pods preempt in turn."""
+    broken_budgets: tuple[str, ...] = ()
+    """The PodDisruptionBudgets that the evictions violate, as "namespace/name"."""
+    budgets_at_risk: tuple[str, ...] = ()
+    """The PodDisruptionBudgets that may break or not, depending on the order of events."""
+
+    @property
+    def left_pending(self) -> int:
+        """The number of `pods` whose replacements are known to get no node."""
+        return count_left_pending(self.pods)
+
+    @property
+    def victims_by_order(self) -> VictimsByOrder:
+        return VictimsByOrder(self.by_order or (self.pods,))
+
+    @property
+    def has_varying_victims(self) -> bool:
+        """Whether the victims depend on the order of events, and are not always a single pod."""
+        return bool(self.by_order) and self.victims_by_order.count != Range.of(1)
+
+    @property
+    def always_broken_budgets(self) -> tuple[str, ...]:
+        """The PodDisruptionBudgets that break in every order of events."""
+        return tuple(sorted(set(self.broken_budgets).difference(self.budgets_at_risk)))
+
+    @property
+    def harm_key(self) -> object:
+        """A key that is equal for preemptions that cost the same."""
+        budgets = self.always_broken_budgets, self.budgets_at_risk
+        return self.victims_by_order.summary_key, budgets, self.may_hit_any
+
+    def with_victims_of(self, runs: Sequence[Preemptions]) -> Preemptions:
+        """Return these preemptions with the victims of all `runs`, of which they are one."""
+        budgets = [set(run.broken_budgets) for run in runs]
+        at_risk = tuple(sorted(set.union(*budgets) - set.intersection(*budgets)))
+        return replace(self, by_order=tuple(run.pods for run in runs), budgets_at_risk=at_risk)
+
+    @classmethod
+    def across(cls, runs: Sequence[Preemptions]) -> Preemptions:
+        """Return the preemptions of the first of several orders, with what the others may add."""
+        at_risk = {pod.workload for run in runs for pod in run.pods}
+        at_risk.update(*(run.evicted_instead for run in runs))
+        first = replace(
+            runs[0],
+            pods=tuple(_victims_across([run.pods for run in runs])),
+            possible_victims=frozenset().union(*(run.possible_victims for run in runs)),
+            evicted_instead=tuple(sorted(at_risk - {pod.workload for pod in runs[0].pods})),
+            cascades=any(run.cascades for run in runs),
+        )
+        with_all_victims = first.with_victims_of(runs)
+        return first if with_all_victims.harm_key == first.harm_key else with_all_victims
+
+
 def count_left_pending(pods: Sequence[PreemptedPod]) -> int:
     """Count the pods whose replacements are known to get no node."""
     return [pod.returns for pod in pods].count(False)
 
 
-def victims_across(runs: Sequence[Sequence[PreemptedPod]]) -> Iterator[PreemptedPod]:
+def _victims_across(runs: Sequence[Sequence[PreemptedPod]]) -> Iterator[PreemptedPod]:
     """Yield the victims of the first of several orders of events, with what holds in all orders."""
     for victim in runs[0]:
         by_run = [[pod for pod in run if pod.workload == victim.workload] for run in runs]

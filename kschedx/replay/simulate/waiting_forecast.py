@@ -195,7 +195,7 @@ def _awaited_pods(
 
 def _ends_with_all_pods_ready(outcome: Outcome, world: World, owner: Owner) -> bool:
     """Return whether all wanted pods are Ready in the end, and none has raced for a quota."""
-    ready = outcome.ready if outcome.stop is None else outcome.ready_after
+    ready = outcome.ready if outcome.stop is None else outcome.own_effect.after.min
     # If a quota has no room for all controllers, chance decides which of them gets it.
     has_rival = any(
         rival.namespace == owner.namespace and isinstance(refusal, QuotaRefusal)

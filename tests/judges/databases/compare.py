@@ -162,7 +162,7 @@ def _run_differences(record: Raw, run: RolloutRun) -> Iterator[str]:
             _by_role(record, pending),
             names(run.stuck if run.outcome.may_not_finish else ()),
         ),
-        "fewest Ready pods": (record["lowest"], run.end_state.lowest_ready),
+        "fewest Ready pods": (record["lowest"], run.end_state.own_effect.lowest.min),
     }
     for name, (real, said) in pairs.items():
         if real != said:

@@ -396,7 +396,9 @@ def verdict(record: Mapping[str, Any]) -> str:
     outcome = report.outcome.value
     if outcome in ("completes", "stuck") and real["completes"] != (outcome == "completes"):
         return f"FALSE {outcome}"
-    fewer = {loss.workload.name: loss.ready_after for loss in report.worst.workloads_losing_pods}
+    fewer = {
+        loss.workload.name: loss.own_effect.after.min for loss in report.worst.workloads_losing_pods
+    }
     if outcome == "completes" and fewer != real["fewer_ready"]:
         return f"FALSE Ready pods: {fewer}, really {real['fewer_ready']}"
     return outcome

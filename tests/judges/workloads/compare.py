@@ -242,8 +242,8 @@ def _stop_differences(promised: Outcome, pods: list[Pod], changed: list[Pod]) ->
     if not changed:
         yield "no pod has the fix"
     ready = sum(pod.ready for pod in pods)
-    if not promised.ready_after <= ready <= promised.best_case.ready_after:
-        yield f"{ready} pods are Ready, and not {promised.ready_after}"
+    if not promised.own_effect.after.min <= ready <= promised.best_case.own_effect.after.min:
+        yield f"{ready} pods are Ready, and not {promised.own_effect.after.min}"
 
 
 def all_differences(record: Raw) -> list[str]:

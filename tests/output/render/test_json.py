@@ -18,7 +18,8 @@ from kschedx.model.api.release import Release
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.output.markers import Facts, Hidden, NodeNames, published
 from kschedx.output.render.json import render_json, report_to_dict
-from kschedx.replay.simulate.outcome import Stop, StopCode, StuckNeighbour
+from kschedx.replay.simulate.effect import Stop, StopCode
+from kschedx.replay.simulate.victim import Preemptions
 from tests.builders import node, pod, setup, snapshot
 from tests.output.render.json_schema import json_schema
 from tests.output.render.schemas import checked
@@ -96,8 +97,8 @@ def test_a_report_names_its_kind_and_hides_what_is_internal() -> None:
 
 
 def test_an_internal_record_without_a_published_form_is_refused() -> None:
-    with pytest.raises(TypeError, match="StuckNeighbour has no published form"):
-        report_to_dict(Report(part=Part(StuckNeighbour(WEB, Stop(StopCode.HELD), 0, 1, True))))
+    with pytest.raises(TypeError, match="Preemptions has no published form"):
+        report_to_dict(Report(part=Part(Preemptions(evicted_instead=(WEB,)))))
 
 
 def test_an_internal_record_is_written_in_its_published_form() -> None:

@@ -19,7 +19,7 @@ def check(case):
     nodes = [node(name) for name in NODES]
     alone = upgrade(cluster(nodes, case.objects), case.target)
     assert (alone.outcome, deleted(alone.worst)) == ("completes", case.order)
-    assert alone.worst.end_state.lowest_ready == 2
+    assert alone.worst.end_state.own_effect.lowest.min == 2
     assert alone.controller_basis == case.basis
 
     report = upgrade(cluster(nodes, case.objects, deployment("batch", "3", "")), case.target)

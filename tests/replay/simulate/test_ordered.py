@@ -266,7 +266,7 @@ def test_eck_goes_from_frozen_to_hot_only_for_a_new_version(image, order):
 def test_eck_waits_for_no_ready_pod_for_a_new_version_with_two_masters():
     report = upgrade(tiers(2), "elasticsearch/x", images=[("", "es:7.15.0")])
     assert deleted_at_once(report.worst) == ["x-es-cold-0", "x-es-frozen-0", "x-es-hot-0"]
-    assert (len(deleted(report.worst)), report.worst.end_state.lowest_ready) == (5, 0)
+    assert (len(deleted(report.worst)), report.worst.end_state.own_effect.lowest.min) == (5, 0)
     assert report.message.startswith("Unsafe: Elasticsearch default/x would have no Ready pod for")
     assert any(r.label == "Strategy" and "fewer than 3 masters" in r.text for r in report.rows)
     assert len(deleted_at_once(upgrade(tiers(2), "elasticsearch/x").worst)) == 1
@@ -314,7 +314,7 @@ def test_strimzi_takes_controllers_first_and_in_each_group_the_unready_pods():
         not_ready(pods[number])
     report = upgrade(cluster(BIG, pods), "kafka/x")
     assert node_ids(report.worst) == [7, 4, 3, 5, 6, 8, 1, 0, 2]
-    assert report.worst.end_state.lowest_ready == 6
+    assert report.worst.end_state.own_effect.lowest.min == 6
 
 
 def test_strimzi_replaces_stuck_outdated_pods_one_after_another():

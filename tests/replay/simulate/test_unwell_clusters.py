@@ -208,7 +208,9 @@ def test_node_without_network_can_be_drained_and_its_pods_recover() -> None:
     report = drain(now(NODES[:2], not_ready_node("n3", "False", NO_NETWORK), web), "n3")
 
     assert report.outcome == "completes"
-    assert [(each.ready_before, each.ready_after) for each in report.worst.workloads] == [(0, 1)]
+    assert [
+        (each.own_effect.before, each.own_effect.after.min) for each in report.worst.workloads
+    ] == [(0, 1)]
 
 
 def evicting(item: Raw) -> Raw:

@@ -27,7 +27,8 @@ from kschedx.model.cluster.scheduling.placement import ZONE
 from kschedx.model.cluster.views.cluster_view import ClusterView
 from kschedx.model.ecosystem.node_groups import CLUSTER_AUTOSCALER, GKE_POOL, NODE_GROUP_LABEL
 from kschedx.model.snapshot.group_members import GroupMembers, total_maximum
-from kschedx.replay.simulate.outcome import Outcome, StopCode
+from kschedx.replay.simulate.effect import StopCode
+from kschedx.replay.simulate.outcome import Outcome
 
 GroupEdits = tuple[NodeGroupEdit, ...]
 _MAX_NEW_GROUPS: Final = 3

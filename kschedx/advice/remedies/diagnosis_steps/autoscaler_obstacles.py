@@ -42,7 +42,7 @@ from kschedx.model.ecosystem.event_phrases import Meaning
 from kschedx.model.ecosystem.node_groups import KARPENTER
 from kschedx.replay.autoscalers.reasons import Why
 from kschedx.replay.autoscalers.scale_up import Obstacle
-from kschedx.replay.simulate.outcome import StopCode
+from kschedx.replay.simulate.effect import StopCode
 
 _LOOK_FOR: Final = {
     Obstacle.LIMIT: "which limit is reached",

@@ -36,8 +36,9 @@ from kschedx.model.cluster.workloads.operators import init_containers_following,
 from kschedx.model.cluster.workloads.ownership import Owner, is_one_per_node, rollable_owner
 from kschedx.model.cluster.workloads.use import MEASURED_RESOURCES, ContainerUse
 from kschedx.model.snapshot.snapshot import key_of
+from kschedx.replay.simulate.effect import StopCode
 from kschedx.replay.simulate.experiment import WantedOutcome
-from kschedx.replay.simulate.outcome import Outcome, StopCode
+from kschedx.replay.simulate.outcome import Outcome
 from kschedx.rows.dips import own_dip
 from kschedx.rows.row import Label, Row
 

@@ -25,7 +25,7 @@ from kschedx.model.api.pod import Pod
 from kschedx.model.cluster.mutations.new_pod import replacement_of
 from kschedx.replay.autoscalers.scale_up import Obstacle
 from kschedx.replay.engine.scheduler import Ability
-from kschedx.replay.simulate.outcome import StopCode
+from kschedx.replay.simulate.effect import StopCode
 
 if TYPE_CHECKING:  # a simulation that needs no diagnosis starts faster without it
     from kschedx.diagnosis.investigation import Investigation

@@ -82,7 +82,8 @@ from kschedx.replay.engine.causes.queues import (
 )
 from kschedx.replay.engine.scheduler import Scheduler
 from kschedx.replay.simulate.batch_evictions import BatchEvictions
-from kschedx.replay.simulate.outcome import Outcome, Stop, StopCode
+from kschedx.replay.simulate.effect import Effect, Stop, StopCode
+from kschedx.replay.simulate.outcome import Outcome
 from kschedx.rows.row import Label, Row
 
 MAX_QUEUE_WEIGHT: Final = 1024
@@ -451,15 +452,12 @@ class GroupSolver(Solver[ProposedEdits]):
             member.pod in existing_pods and existing_pods[member.pod].ready
             for member in group.members
         )
+        name = ObjectName("PodGroup", *group.key.split("/", 1))
         return Outcome(
-            ObjectName("PodGroup", *group.key.split("/", 1)),
-            wanted=len(group.members),
+            Effect.of(name, wanted=len(group.members), before=ready, after=ready + len(placed)),
             ready=ready + len(placed),
-            ready_before=ready,
-            lowest_ready=ready,
             waiting=len(waiting),
             placed=len(placed),
-            ready_after=ready + len(placed),
             stop=Stop(StopCode.NO_NODE, first_unplaced) if first_unplaced else None,
             nodes=tuple(dict.fromkeys(member.node for member in placed)),
         )

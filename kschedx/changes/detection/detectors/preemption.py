@@ -112,7 +112,7 @@ def describe_preemption(
         possible_victims = [str(effect.workload) for effect in effects if effect.is_bystander]
         return f"{subject} may evict pods of {join_few_names(possible_victims)}"
     naming = Naming(world.initial.cluster, "")  # every name keeps its namespace
-    return f"{subject} would evict {describe_victims(outcome.victims_by_order, naming)}"
+    return f"{subject} would evict {describe_victims(outcome.preemptions.victims_by_order, naming)}"
 
 
 def _victim_row(victim: str) -> Row:

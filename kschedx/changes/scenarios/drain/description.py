@@ -338,9 +338,9 @@ class _DrainRunBuilder:
                 outcomes.append(self._outcome_of(workload, events))
 
         def worst_first(outcome: Outcome) -> tuple[int, bool, str]:
-            ready_change = outcome.ready_after - outcome.ready_before
-            stays_up = outcome.lowest_ready > 0
-            return ready_change, stays_up, str(outcome.workload)
+            effect = outcome.own_effect
+            stays_up = effect.lowest.min > 0
+            return effect.after.min - effect.before, stays_up, str(effect.workload)
 
         return sorted(outcomes, key=worst_first)
 

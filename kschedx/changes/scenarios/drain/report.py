@@ -11,9 +11,9 @@ from kschedx.base.words import inflect, join_names
 from kschedx.changes.scenarios.summary import Summary
 from kschedx.changes.verdicts.risk import ChangeOutcome
 from kschedx.model.cluster.clock import Seconds
-from kschedx.replay.simulate.effect import BARE_POD
+from kschedx.replay.simulate.effect import BARE_POD, StopCode
 from kschedx.replay.simulate.live_pod import LivePod
-from kschedx.replay.simulate.outcome import DrainEndState, Outcome, StopCode
+from kschedx.replay.simulate.outcome import DrainEndState, Outcome
 
 
 class BlockedPod(Record):
@@ -147,7 +147,11 @@ class DrainRun(Record):
     @property
     def short_workloads(self) -> list[Outcome]:
         """The workloads that end with fewer Ready pods."""
-        return [outcome for outcome in self.workloads if outcome.ready_after < outcome.ready_before]
+        return [
+            outcome
+            for outcome in self.workloads
+            if outcome.own_effect.after.min < outcome.own_effect.before
+        ]
 
     @property
     def workloads_losing_pods(self) -> list[Outcome]:
@@ -179,7 +183,7 @@ def why_short(outcome: Outcome) -> str:
         return stop.reason
     if stop is not None and stop.code is StopCode.REFUSED:
         return f"its new pods are refused: {stop.reason}"
-    if outcome.ready_after >= outcome.ready_before:
+    if outcome.own_effect.after.min >= outcome.own_effect.before:
         return ""
     return "nothing recreates it" if outcome.workload.kind == BARE_POD else "its pods are not Ready"
 

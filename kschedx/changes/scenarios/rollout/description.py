@@ -27,11 +27,12 @@ from kschedx.model.cluster.scheduling.accounting import Amounts
 from kschedx.model.cluster.wording.names import relative_name
 from kschedx.model.cluster.workloads.ownership import Owner
 from kschedx.replay.engine.decision import format_rejection
+from kschedx.replay.simulate.effect import Stop, StopCode
 from kschedx.replay.simulate.end_state import EndState
 from kschedx.replay.simulate.events import SimulationEvent
 from kschedx.replay.simulate.initial_state import InitialState
 from kschedx.replay.simulate.live_pod import LivePod
-from kschedx.replay.simulate.outcome import Outcome, Stop, StopCode
+from kschedx.replay.simulate.outcome import Outcome
 from kschedx.replay.simulate.rollout import SimulatedRollout
 from kschedx.replay.simulate.scheduling import why_pending
 

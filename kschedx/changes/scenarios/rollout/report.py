@@ -191,7 +191,8 @@ class RolloutRun(Record):
     @property
     def deadlocks_without_pods(self) -> bool:
         """Whether a workload that had Ready pods, and wants some, is left with none."""
-        return bool(self.end_state.ready_before and self.wanted and not self.end_state.ready_after)
+        effect = self.end_state.own_effect
+        return bool(effect.before and self.wanted and not effect.after.min)
 
     @property
     def where_it_stops(self) -> str:

@@ -35,7 +35,7 @@ from kschedx.replay.simulate.effect import Effect, harmed_effects
 from kschedx.replay.simulate.effect_reader import active_pods_of
 from kschedx.replay.simulate.live_pod import LivePod
 from kschedx.replay.simulate.rollout import SimulatedRollout
-from kschedx.rows.dips import dip_rows, own_dip
+from kschedx.rows.dips import dip_in, dip_rows
 from kschedx.rows.effects import has_table
 from kschedx.rows.naming import Naming
 from kschedx.rows.outcomes import describe_added_nodes
@@ -126,8 +126,8 @@ class RolloutSummarizer(Record, dict=True):
         if not _touches_pods(self.rollout):
             return Summary(outlook="No running pod has to be replaced.")
 
-        before = end_state.ready_before
-        after = end_state.ready_after
+        before = end_state.own_effect.before
+        after = end_state.own_effect.after.min
         # The numbers are already in the answer if it has a table of Ready pods, or reports the loss
         # of more than half of the pods.
         is_reported_elsewhere = has_table(self.effects) or 2 * after < before
@@ -158,13 +158,13 @@ class RolloutSummarizer(Record, dict=True):
         old_count = sum(live.active and live.ready for live in self.rollout.old_pods)
         if not old_count or self._is_stuck_with_fewer_pods:
             return
-        if old_count == end_state.ready_after:
+        if old_count == end_state.own_effect.after.min:
             yield inflect(
                 old_count, "The old pod keeps serving.", f"The {old_count} old pods keep serving."
             )
         else:
             yield (
-                f"{end_state.ready_after} pods keep serving, "
+                f"{end_state.own_effect.after.min} pods keep serving, "
                 f"{old_count} of them with the old revision."
             )
 
@@ -193,9 +193,7 @@ class RolloutSummarizer(Record, dict=True):
     def _own_effect(self) -> Effect:
         """What the change does to the Ready pods of the workload that rolls out."""
         matching = (effect for effect in self.effects if effect.owner == self.rollout.owner)
-        return next(matching, None) or self.rollout.result.effect_reader.effect_on(
-            self.rollout.owner
-        )
+        return next(matching, self.run.end_state.own_effect)
 
     @property
     def _is_stuck_with_fewer_pods(self) -> bool:
@@ -219,7 +217,7 @@ class RolloutSummarizer(Record, dict=True):
         lowest = effect.lowest.min
         is_same_in_all_orders = lowest == effect.lowest.max
         if is_same_in_all_orders and 0 < lowest < effect.after.min:
-            dip = own_dip(replace(self.run.end_state, lowest_ready=lowest))
+            dip = dip_in(effect, in_rollout=self.run.end_state.replaces_pods)
             if dip and not self.replicas_drop:
                 yield from dip_rows([dip], self._naming)
 

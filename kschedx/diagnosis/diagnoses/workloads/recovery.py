@@ -32,8 +32,8 @@ from kschedx.model.cluster.status.needs import Need, NeedKind
 from kschedx.model.cluster.workloads import workload_progress as progress
 from kschedx.model.cluster.workloads.ownership import workload_kind
 from kschedx.model.cluster.workloads.pod_counts import REFUSAL_ENDED, time_of_last_failure
+from kschedx.replay.simulate.effect import StopCode
 from kschedx.replay.simulate.experiment import LACKING_STOP_CODES
-from kschedx.replay.simulate.outcome import StopCode
 from kschedx.rows.naming import Naming
 from kschedx.rows.outcomes import describe_stop
 from kschedx.rows.row import Label, Row
@@ -71,7 +71,7 @@ class RecoversByItself(WorkloadDiagnosis):
         may_pause = _may_pause_long(evidence)
         if not_created_cause(evidence, REFUSAL_ENDED) and may_pause:
             # Outside a rollout, no old pod stands in for those that are missing for minutes.
-            has_old_pods = forecast.is_rollout and forecast.outcome.ready_before
+            has_old_pods = forecast.is_rollout and forecast.outcome.own_effect.before
             if not has_old_pods or _has_missed_retry(evidence):
                 return None
         return cls(
@@ -129,7 +129,7 @@ def rows_on_later_trouble(evidence: Evidence) -> Iterator[Row]:
     outcome = forecast.outcome
     naming = Naming(evidence.cluster, evidence.pod.namespace)
     if outcome.may_preempt:
-        losses = outcome.victims_by_order.by_workload().values()
+        losses = outcome.preemptions.victims_by_order.by_workload().values()
         victims = naming.describe_pods(
             dict.fromkeys(pod.key for lost in losses for pod in lost.pods)
         )
