@@ -33,6 +33,7 @@ def too_large(index, field="container"):
     return [(ERROR, f"spec.templates[{index}].{field}.resources.requests.cpu")]
 
 
+HOOKS = {"exit": {"template": "b"}}
 MAYBE = {"template": "a", "when": "{{workflow.parameters.a}} == yes"}
 TOO_LARGE_MAYBE = [(UNKNOWN, too_large(1)[0][1])]
 WORKFLOWS = {
@@ -67,6 +68,23 @@ WORKFLOWS = {
         too_large(0, "sidecars[0]"),
     ),
     "the exit handler": (NODES, workflow(step("a"), step("b", "5"), onExit="b"), too_large(1)),
+    "the exit handler of a step": (
+        NODES,
+        workflow(steps({"template": "a", "onExit": "b"}), step("a"), step("b", "5")),
+        too_large(2),
+    ),
+    "a hook": (NODES, workflow(step("a"), step("b", "5"), hooks=HOOKS), [(UNKNOWN, None)]),
+    "a hook of a step": (
+        NODES,
+        workflow(steps({"template": "a", "hooks": HOOKS}), step("a"), step("b", "5")),
+        [(UNKNOWN, None)],
+    ),
+    "a daemon keeps its room": (
+        NODES[:1],
+        workflow(steps("a", "b"), step("a", "3", daemon=True), step("b", "4")),
+        [(UNKNOWN, None)],
+    ),
+    "no daemon": (NODES, workflow(step("a", daemon=False)), []),
     "a template that is never reached": (NODES, workflow(step("a"), step("b", "5")), []),
     "recursion": (NODES, workflow(steps("main", "a"), step("a", "5")), too_large(1)),
     "a condition": (NODES, workflow(steps(MAYBE), step("a", "5")), TOO_LARGE_MAYBE),

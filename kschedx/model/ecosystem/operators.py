@@ -172,10 +172,15 @@ def _workflow_kind(resource: str, short: str, root: str = "") -> OwnerKind:
     """Return the entry for a kind that has the spec of an Argo Workflow at the path `root`."""
     template = f"{root}templates[NAME]"
     placement = {**_placement_paths("", without=(SPREAD,)), PRIORITY_CLASS: "podPriorityClassName"}
-    call_fields = {"template": Scalar.NAME} | dict.fromkeys(
-        ("templateRef", "inline", "when"), Scalar.PRESENCE
+    call_fields = dict.fromkeys(("template", "onExit"), Scalar.NAME) | dict.fromkeys(
+        ("templateRef", "inline", "when", "hooks"), Scalar.PRESENCE
     )
-    unmodelled_in_workflow = (*WORKFLOW_UNMODELLED, *WORKFLOW_DEFAULTS, "workflowTemplateRef")
+    unmodelled_in_workflow = (
+        *WORKFLOW_UNMODELLED,
+        *WORKFLOW_DEFAULTS,
+        "workflowTemplateRef",
+        "hooks",
+    )
     unmodelled_in_template = (*WORKFLOW_UNMODELLED, "containerSet", "dag.target")
     return OwnerKind(
         setting_paths={
@@ -205,6 +210,7 @@ def _workflow_kind(resource: str, short: str, root: str = "") -> OwnerKind:
             **{f"{root}{name}": Scalar.NAME for name in ("entrypoint", "onExit")},
             **{f"{root}{name}": Scalar.PRESENCE for name in unmodelled_in_workflow},
             **{f"{template}.{name}": Scalar.PRESENCE for name in unmodelled_in_template},
+            f"{template}.daemon": Scalar.FLAG,
             f"{template}.initContainers[].restartPolicy": Scalar.WORD,
             **{
                 f"{template}.{call_list}.{name}": call_fields[name]

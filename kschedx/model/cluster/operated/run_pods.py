@@ -71,6 +71,8 @@ def _workflow_stages(resource: CustomResource) -> Stages:
     elif not workflow.below("entrypoint"):
         yield "it names no entrypoint"
     else:
+        if workflow.below("hooks"):
+            yield "its field hooks is not modelled"
         yield from _reached_stages(workflow)
 
 
@@ -98,22 +100,35 @@ def _reached_stages(workflow: ResourcePart) -> Stages:
         elif unread := _first_set_field(place, (*WORKFLOW_UNMODELLED, "containerSet")):
             yield f"the field {unread} of template {name} is not modelled"
         elif has_pod:
+            # Other steps wait for room until a step ends. A daemon keeps its room instead.
+            if place.below("daemon"):
+                yield f"template {name} is a daemon, whose pod is not counted beside the others"
             yield _template_stage(place, templates.get(caller), workflow, conditional=conditional)
         else:
-            for step in _calls_in(place):
-                if unread := _first_set_field(step, ("templateRef", "inline")):
-                    yield f"the field {unread} in template {name} is not modelled"
-                    continue
-                # With `dag.target`, only some of the tasks run.
-                may_be_skipped = bool(
-                    conditional or step.below("when") or place.below("dag.target")
-                )
-                call = (step.below("template") or "", name, may_be_skipped)
-                # Certain calls go first, so that a template reached both ways counts as certain.
-                if may_be_skipped:
-                    calls.append(call)
-                else:
-                    calls.appendleft(call)
+            yield from _follow_calls(place, calls, conditional=conditional)
+
+
+def _follow_calls(
+    template: ResourcePart, calls: deque[tuple[str, str, bool]], *, conditional: bool
+) -> Iterator[str]:
+    """Add the calls of a template to `calls`, and yield a clause for each that is not followed."""
+    name = template.name
+    for step in _calls_in(template):
+        if step.below("hooks"):
+            yield f"the field hooks in template {name} is not modelled"
+        if unread := _first_set_field(step, ("templateRef", "inline")):
+            yield f"the field {unread} in template {name} is not modelled"
+            continue
+        # With `dag.target`, only some of the tasks run.
+        may_be_skipped = bool(conditional or step.below("when") or template.below("dag.target"))
+        step_calls = [(step.below("template") or "", name, may_be_skipped)]
+        if exit_handler := step.below("onExit"):
+            step_calls.append((exit_handler, name, may_be_skipped))
+        # Certain calls go first, so that a template reached both ways counts as certain.
+        if may_be_skipped:
+            calls.extend(step_calls)
+        else:
+            calls.extendleft(step_calls)
 
 
 def _calls_in(template: ResourcePart) -> Iterator[ResourcePart]:
