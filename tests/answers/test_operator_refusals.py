@@ -113,6 +113,7 @@ def test_a_removed_node_set_is_not_checked(run, command, node_set, verdict):
     _, text = run(items, *command, manifest=changed(items[-1], version="8.18.0", nodeSets=sets))
 
     assert f"{verdict}: " in text
+    assert "default/es is not checked" not in text
     assert ("removal of es-es-data-0 and es-es-data-1" in text) == (node_set == "renamed")
 
 

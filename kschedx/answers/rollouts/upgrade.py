@@ -233,7 +233,7 @@ class RolloutReporter(Record, dict=True):
             new_pods=analysis.arrivals,
             assumes_long_grace_period=any(assumption_on_grace_period(simulated)),
             assumptions=self._assumptions,
-            not_checked=self.options.not_checked,
+            not_checked=self._unchecked_objects,
             fixes=fixes.items if fixes else (),
             rejected_fixes=fixes.rejected if fixes else (),
             with_fixes=_runs_with_fixes(analysis, fixes) if fixes else (),
@@ -256,6 +256,12 @@ class RolloutReporter(Record, dict=True):
         return reasons.get(self._shown_name)
 
     @cached_property
+    def _unchecked_objects(self) -> tuple[ObjectName, ...]:
+        """The objects that are not simulated, except for one whose reason the answer gives."""
+        explained = self._shown_name if self._why_uncertain else None
+        return tuple(name for name in self.options.not_checked if name != explained)
+
+    @cached_property
     def _assessment_of_rollout(self) -> Assessment:
         if self._why_uncertain:
             return make_uncertain(self.result.assessment, self._why_uncertain)
@@ -264,9 +270,9 @@ class RolloutReporter(Record, dict=True):
     @cached_property
     def _assessment(self) -> Assessment:
         """The assessment of the rollout, with a doubt on the objects that are not simulated."""
-        if not self.options.not_checked:
+        if not self._unchecked_objects:
             return self._assessment_of_rollout
-        unchecked = Assessment(doubts=doubts_on_unchecked_objects(self.options.not_checked))
+        unchecked = Assessment(doubts=doubts_on_unchecked_objects(self._unchecked_objects))
         return Assessment.combine([self._assessment_of_rollout, unchecked])
 
     @cached_property

@@ -393,7 +393,7 @@ def simulate_together(
         together=True,
         rows=in_label_order((*reason_rows, *common_rows, *assumes_rows, *combined.check_rows())),
         assumptions=tuple(text for text in reports[0].assumptions if text in common_assumptions),
-        not_checked=options.not_checked,
+        not_checked=tuple(name for name in options.not_checked if name not in reasons),
     )
 
 
