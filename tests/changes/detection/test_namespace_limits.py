@@ -84,13 +84,14 @@ def test_a_claim_at_the_bound_of_a_limit_range_passes(apply, kind, size):
 
 
 @pytest.mark.parametrize(("count", "verdict"), [(2, "ok"), (3, "not-checked")])
-def test_new_config_maps_count_together_against_a_quota(apply, count, verdict):
-    hard = {"configmaps": "3"}
-    status = {"hard": hard, "used": {"configmaps": "1"}}
+@pytest.mark.parametrize(("kind", "plural"), [("ConfigMap", "configmaps"), ("Secret", "secrets")])
+def test_new_configs_count_together_against_a_quota(apply, kind, plural, count, verdict):
+    hard = {plural: "3"}
+    status = {"hard": hard, "used": {plural: "1"}}
     quota = document("v1", "ResourceQuota", in_default("all"), spec={"hard": hard}, status=status)
-    maps = "".join(document("v1", "ConfigMap", in_default(f"map-{n}")) for n in range(count))
+    configs = "".join(document("v1", kind, in_default(f"config-{n}")) for n in range(count))
 
-    report = json.loads(apply(quota, maps, "-ojson").out)
+    report = json.loads(apply(quota, configs, "-ojson").out)
 
     assert report["assessment"]["verdict"] == verdict
     assert len(report["assessment"]["doubts"]) == count - 2
