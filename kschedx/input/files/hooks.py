@@ -11,7 +11,7 @@ Differences: for manifests, a hook that keeps running, such as a Deployment, is 
 with the ordinary ones.
 """
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from functools import cached_property
 from itertools import groupby
 from typing import Final
@@ -177,6 +177,8 @@ class LifeCycle(Record, dict=True):
     """The hooks of one release or application, and which of them exist at each moment."""
 
     hooks: Sequence[Hook] = ()
+    ordinary_keys: Collection[ManifestKey] = ()
+    """The objects with an ordinary manifest. A chart may have such an object as a hook too."""
 
     @cached_property
     def _steps(self) -> list[HookStep]:
@@ -185,7 +187,8 @@ class LifeCycle(Record, dict=True):
     def last_steps(self, running: Hook | None) -> dict[ManifestKey, HookStep]:
         """Return the last step for each object by the time that the hook `running` starts.
 
-        None stands for the ordinary manifests. An object without an entry is as it was before.
+        None stands for the ordinary manifests. An object without an entry is as it was before, or
+        as its ordinary manifest has left it.
         """
         last: dict[ManifestKey, HookStep] = {}
         for step in self._steps:
@@ -195,7 +198,27 @@ class LifeCycle(Record, dict=True):
             if running is not None and hook.sort_key >= running.sort_key:
                 break
             last[hook.key] = step
-        return last
+        return {
+            key: step for key, step in last.items() if not self._is_applied_since(step, running)
+        }
+
+    def _is_applied_since(self, step: HookStep, running: Hook | None) -> bool:
+        """Return whether a step's object is applied as an ordinary manifest before `running`."""
+        if step.hook.key not in self.ordinary_keys:
+            return False
+        applies = APPLY_PHASE, APPLY_PHASE + _LATER_UPGRADE
+        return running is None or any(step.hook.phase < at < running.phase for at in applies)
+
+    def is_only_hook(self, key: ManifestKey) -> bool:
+        """Return whether an object is a hook, and has no ordinary manifest besides."""
+        return key in self.first_runs and key not in self.ordinary_keys
+
+    def final_deleter(self, key: ManifestKey) -> Hook | None:
+        """Return the run after which an object is deleted for good; None if the object stays."""
+        if key in self.ordinary_keys:
+            return self.deleted_after_apply(key)
+        runs = [step.hook for step in self._steps if step.hook.key == key]
+        return runs[-1] if runs and runs[-1].is_deleted_on_success else None
 
     @cached_property
     def first_runs(self) -> dict[ManifestKey, Hook]:
@@ -214,7 +237,7 @@ class LifeCycle(Record, dict=True):
     def is_absent_at_apply(self, key: ManifestKey) -> bool:
         """Return whether an object is a hook that is gone, or still to come, at `APPLY_PHASE`."""
         step = self.last_steps(None).get(key)
-        return key in self.first_runs and not (step and step.creates)
+        return self.is_only_hook(key) and not (step and step.creates)
 
 
 def runs_to_simulate(cycles: Iterable[LifeCycle]) -> tuple[Hook, ...]:

@@ -98,11 +98,12 @@ class Manifests(Record, dict=True):
     new_releases: Collection[str] = ()
     """The rendered deployers that are not installed yet, although others are."""
     defined_twice: Collection[ManifestKey] = ()
-    """The objects with several manifests, of which `documents` has only the last.
+    """The objects that several plain documents or builds define. `documents` has only the last.
 
-    A chart may have an object both as a hook and as an ordinary manifest. So each of these is
-    assumed to exist whenever pods need it.
+    Their order is not known, so each is assumed to exist whenever pods need it.
     """
+    earlier_manifests: Sequence[Manifest] = ()
+    """The manifests that a later one of the same build replaces in `documents`, such as a hook."""
     content_by_file: Mapping[str, bytes] = field(default_factory=dict)
     """The raw content of each file, by file name. Findings quote the faulty line from it."""
     rendered_json_by_file: Mapping[str, bytes] = field(default_factory=dict)
@@ -209,12 +210,17 @@ class Manifests(Record, dict=True):
         """The life cycle of the hooks of each release that has some, by `release_name_of`."""
         hooks: dict[str, list[Hook]] = {}
         typed = {_manifest_key(item): item for item in self.items if runs_to_completion(item)}
-        for key, manifest in self.documents.items():
-            if self.hook_rules.trigger_events(manifest.metadata_object):
+        of_one_build = self.documents.keys() - self.defined_twice
+        earlier = [(each.key, each) for each in self.earlier_manifests if each.key in of_one_build]
+        ordinary = set()
+        for key, manifest in (*earlier, *self.documents.items()):
+            if not self.hook_rules.trigger_events(manifest.metadata_object):
+                ordinary.add(key)
+            else:
                 item = typed.get(key, manifest.metadata_object)
                 runs = self.rules_for(key).runs_of(key, item)
                 hooks.setdefault(self.release_name_of(key), []).extend(runs)
-        return {release: LifeCycle(runs) for release, runs in hooks.items() if runs}
+        return {name: LifeCycle(runs, ordinary) for name, runs in hooks.items() if runs}
 
     def life_cycle_of(self, key: ManifestKey) -> LifeCycle:
         """Return the life cycle of the hooks of the release that an object belongs to."""

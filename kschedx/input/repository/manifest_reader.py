@@ -53,6 +53,7 @@ from kschedx.input.repository.problems import (
 )
 from kschedx.input.repository.pruning import ARGO_CD_KINDS, is_removed
 from kschedx.input.repository.rendering import BuildOutput, Rendering
+from kschedx.input.repository.repeated_objects import earlier_manifests
 from kschedx.input.repository.repository import RenderedRoot, Repository
 from kschedx.input.repository.roots import FILE, FOLDER
 from kschedx.input.repository.tree import ROOT
@@ -238,6 +239,7 @@ class ManifestReader:
         notes: list[str] = []
         numbers = count()
         counts = Counter[Name]()
+        earlier: list[Manifest] = []
         for rendering, name in builds:
             if name not in rendering.builds:  # it exists only in the other version
                 continue
@@ -250,7 +252,8 @@ class ManifestReader:
                 continue
             output = rendering.outputs.get(name, BuildOutput())
             problems += self._problems(build, output)
-            counts.update(item.name for item in output.items)
+            counts.update({item.name for item in output.items})
+            earlier += earlier_manifests(output.items, self._namespace)
             build_items = {
                 _identity_of(item, next(numbers)): (build, item)
                 for item in output.items
@@ -288,6 +291,7 @@ class ManifestReader:
             custom_resources=custom,
             rendered_gitops_objects=gitops_objects_of(builds, self._repository, self._namespace),
             deployers=deployers,
+            earlier_manifests=earlier,
             defined_twice={
                 *manifests.defined_twice,
                 *(self._key_of(item) for _, item in items.values() if counts[item.name] > 1),

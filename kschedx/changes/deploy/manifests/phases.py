@@ -121,6 +121,4 @@ def _created_before(hook: Hook, plan: ApplyPlan) -> Iterator[ManifestKey]:
         if cycle is not own_cycle:
             yield from (other.key for other in cycle.hooks if not other.is_deleted_on_success)
     if meets_ordinary_manifests(hook, plan):
-        for key, manifest in manifests.documents.items():
-            if not manifests.hook_rules.trigger_events(manifest.metadata_object):
-                yield key
+        yield from own_cycle.ordinary_keys

@@ -26,6 +26,7 @@ from kschedx.changes.verdicts.origin import (
 )
 from kschedx.changes.verdicts.risk import Doubt, DoubtCode, Issue, Risk, RiskTopic
 from kschedx.input.files.hooks import APPLY_PHASE, Hook
+from kschedx.input.files.manifest import ManifestKey
 from kschedx.input.files.manifests import Manifests
 from kschedx.model.api.meta import Object
 from kschedx.model.api.saved_facts import RequiredObject
@@ -50,12 +51,18 @@ def issue_of_hook(hook: Hook, plan: ApplyPlan) -> Issue | None:
     """Return the issue of a Job or pod that needs a manifest which is absent when it starts."""
     manifests = plan.manifests
     name = ObjectName(*hook.key)
-    steps = manifests.life_cycle_of(hook.key).last_steps(hook)
+    cycle = manifests.life_cycle_of(hook.key)
+    steps = cycle.last_steps(hook)
     headline = f"as a {hook.event} hook, {name} would not start"
+    if deleter := _deleted_by_other_release(name, hook.item, manifests):
+        origin = _describe_deleted(name, headline, deleter)
+        return risk_of_deploy_order(_topic_of(ObjectName(*deleter.key)), origin)
     for needed in _needed_manifests(name, hook.item, manifests):
         step = steps.get(needed.as_tuple)
         is_hook = manifests.first_run_of(needed.as_tuple) is not None
-        is_created = step.creates if step else not is_hook and meets_ordinary_manifests(hook, plan)
+        is_ordinary = not cycle.is_only_hook(needed.as_tuple)
+        is_applied = is_ordinary and meets_ordinary_manifests(hook, plan)
+        is_created = step.creates if step else is_applied
         if is_created:
             continue
         why = _deletion_clause(step.hook) if step else "is only created after the hook"
@@ -95,11 +102,23 @@ def issues_of_workloads(plan: ApplyPlan) -> Iterator[Issue]:
         name = target.shown_name
         if plan.manifests.first_run_of(name.as_tuple) or not replicas_of(target.item):
             continue
+        if deleter := _deleted_by_other_release(name, target.item, plan.manifests):
+            yield _risk_of_foreign_hook(target, deleter, plan)
+            continue
         for needed in _needed_manifests(name, target.item, plan.manifests):
             hook = plan.manifests.first_run_of(needed.as_tuple)
             if hook and (issue := _issue_of_workload(target, hook, plan)):
                 yield issue
                 break
+
+
+def _risk_of_foreign_hook(target: Target, deleter: Hook, plan: ApplyPlan) -> Risk:
+    """Return the risk of a workload that needs a hook which another release deletes."""
+    name = target.shown_name
+    if target.difference == SAME or name in map(ObjectName.of, plan.manifests.cron_jobs):
+        return _risk_of_next_pod(name, deleter)
+    origin = _describe_deleted(name, f"a new pod of {name} would not start", deleter)
+    return risk_of_deploy_order(_topic_of(ObjectName(*deleter.key)), origin)
 
 
 def _issue_of_workload(target: Target, hook: Hook, plan: ApplyPlan) -> Issue | None:
@@ -115,7 +134,8 @@ def _issue_of_workload(target: Target, hook: Hook, plan: ApplyPlan) -> Issue | N
         origin = _describe_deleted(name, headline, hook)
         return risk_of_deploy_order(_topic_of(needed), origin)
 
-    exists = True if step or not starts_now else _exists_before(needed, plan)
+    is_created = step or not cycle.is_only_hook(hook.key)
+    exists = True if is_created or not starts_now else _exists_before(needed, plan)
     late = _describe(name, headline, needed, f"is only created as a {hook.event} hook")
     if exists is False and hook.is_run_by_helm and not hook.is_in_later_upgrade:
         return _stuck_if(late, "Helm waits for it, as with --wait")
@@ -128,13 +148,17 @@ def _issue_of_workload(target: Target, hook: Hook, plan: ApplyPlan) -> Issue | N
         why = f"is deleted as a {deleter.event} hook, and Helm waits in vain until it is gone"
         origin = _describe(name, f"{name} would keep the deploy from ending", needed, why)
         return risk_of_deploy_order(RiskTopic.UNUSABLE_CLAIM, origin)
-    if hook.is_deleted_on_success and (keeps_running or is_scheduled):
-        headline = f"the next pod of {name} would not start"
-        origin = _describe_deleted(name, headline, hook)
-        return risk_of_deleted_hook(_topic_of(needed), origin)
+    if (keeps_running or is_scheduled) and (final_deleter := cycle.final_deleter(hook.key)):
+        return _risk_of_next_pod(name, final_deleter)
     if exists is None and not plan.before.is_invented:
         return _doubt_whether_left(late)
     return None
+
+
+def _risk_of_next_pod(user: ObjectName, deleter: Hook) -> Risk:
+    """Return the risk of a workload that needs the object which the policy of `deleter` removes."""
+    origin = _describe_deleted(user, f"the next pod of {user} would not start", deleter)
+    return risk_of_deleted_hook(_topic_of(ObjectName(*deleter.key)), origin)
 
 
 def _doubt_whether_left(origin: RiskOrigin) -> Doubt:
@@ -147,12 +171,30 @@ def _doubt_whether_left(origin: RiskOrigin) -> Doubt:
 def _needed_manifests(user: ObjectName, item: Object, manifests: Manifests) -> Iterator[ObjectName]:
     """Yield the objects that the pods of `user` need, and that its own release deploys."""
     release = manifests.release_name_of(user.as_tuple)
-    for kind, name in dict.fromkeys(needed_objects(manifests, item)):
-        key = kind, "" if kind.endswith("Class") else user.namespace, name
-        if key not in manifests.documents or key in manifests.defined_twice:
-            continue
+    for key in _needed_keys(user, item, manifests):
         if manifests.release_name_of(key) == release and manifests.is_deployed(key):
             yield ObjectName(*key)
+
+
+def _deleted_by_other_release(user: ObjectName, item: Object, manifests: Manifests) -> Hook | None:
+    """Return a hook that the pods of `user` need, and that another release deletes; else None.
+
+    Such an object is missing whichever of the two releases is deployed first.
+    """
+    release = manifests.release_name_of(user.as_tuple)
+    for key in _needed_keys(user, item, manifests):
+        is_foreign = manifests.release_name_of(key) != release
+        if is_foreign and (deleter := manifests.life_cycle_of(key).final_deleter(key)):
+            return deleter
+    return None
+
+
+def _needed_keys(user: ObjectName, item: Object, manifests: Manifests) -> Iterator[ManifestKey]:
+    """Yield the objects that the pods of `user` need, and that exactly one release defines."""
+    for kind, name in dict.fromkeys(needed_objects(manifests, item)):
+        key = kind, "" if kind.endswith("Class") else user.namespace, name
+        if key in manifests.documents and key not in manifests.defined_twice:
+            yield key
 
 
 def _exists_before(name: ObjectName, plan: ApplyPlan) -> bool | None:
@@ -162,12 +204,14 @@ def _exists_before(name: ObjectName, plan: ApplyPlan) -> bool | None:
         return stored
     hook = plan.manifests.first_run_of(name.as_tuple)
     earlier = plan.base.documents.get(name.as_tuple) if plan.base else None
-    if earlier is not None:
+    if plan.base and earlier is not None:
         rules = plan.manifests.rules_for(name.as_tuple)
-        if not rules.trigger_events(earlier.metadata_object):
+        was_ordinary = name.as_tuple in plan.base.life_cycle_of(name.as_tuple).ordinary_keys
+        if was_ordinary or not rules.trigger_events(earlier.metadata_object):
             return True
         return hook.is_left_by(rules, earlier.metadata_object) if hook else None
-    is_absent = plan.base is not None or (hook and hook.is_deleted_on_success)
+    cycle = plan.manifests.life_cycle_of(name.as_tuple)
+    is_absent = plan.base is not None or cycle.final_deleter(name.as_tuple)
     return False if is_absent else None
 
 
