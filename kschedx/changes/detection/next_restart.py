@@ -21,16 +21,20 @@ from kschedx.changes.scenarios.summary import Summary
 from kschedx.changes.verdicts.doubt_subject import Uncertainty
 from kschedx.changes.verdicts.risk import Doubt, DoubtCode
 from kschedx.model.api.core import Namespace, ServiceAccount
-from kschedx.model.api.meta import Object, ObjectMeta
+from kschedx.model.api.meta import Object, ObjectMeta, with_facts
 from kschedx.model.api.node import Node, Taint
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.policy import LimitRange, ResourceQuota
 from kschedx.model.api.scheduling import PriorityClass, RuntimeClass
 from kschedx.model.api.storage import CSINode, PersistentVolume, PersistentVolumeClaim
+from kschedx.model.api.vertical_autoscaler import VPA_UPDATES, VerticalPodAutoscaler
 from kschedx.model.api.workloads.daemonset import DaemonSet
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.api.workloads.workload import Workload
+from kschedx.model.cluster.admission.injected_security import why_security_is_unknown
 from kschedx.model.cluster.admission.named_objects import NO_SERVICE_ACCOUNT, names_by_refusal_code
+from kschedx.model.cluster.mutations.addition import additions_of
+from kschedx.model.cluster.mutations.vertical import autoscaler_of
 from kschedx.model.cluster.nodes.daemon_pods import why_excluded
 from kschedx.model.cluster.startup.pod_starts import PodStart
 from kschedx.model.cluster.startup.required_objects import (
@@ -45,7 +49,7 @@ from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.cluster.workloads.ownership import Owner, templates_of, workload_kind
 from kschedx.model.snapshot.admission.pod_security import SecurityLevel, traits_of
 from kschedx.model.snapshot.admission.requirements import CONFIG_KINDS, requirements_of
-from kschedx.model.snapshot.snapshot import Snapshot, key_of
+from kschedx.model.snapshot.snapshot import Snapshot, key_of, with_annotation
 from kschedx.replay.simulate.control_plane import ControlPlane
 from kschedx.replay.simulate.controllers.persistent_volumes import bind_immediate_claims
 from kschedx.replay.simulate.controllers.statefulset_claims import claim_names_of
@@ -87,7 +91,8 @@ class Restart(NextPod):
             and len(source.templates) == 1
             and not source.direct_pod_owners
         ):
-            admitted = world.admission.next_pod_of(source).spec
+            next_pod = world.admission.next_pod_of(source)
+            admitted = next_pod.spec
             if isinstance(source, Rollable) and not (source.replaces_pods or source.one_per_node):
                 # With the strategy OnDelete, the whole template may be newer than the old pod.
                 new = replace(new, spec=replace(admitted, volumes=old.spec.volumes))
@@ -96,6 +101,11 @@ class Restart(NextPod):
                 init_containers=admitted.init_containers,
                 scheduler_name=new.spec.scheduler_name or admitted.scheduler_name,
             )
+            # Only the containers are taken over, so the added placement rules are left out.
+            additions = tuple(each for each in additions_of(next_pod) if each.container)
+            new = with_facts(new, additions=additions)
+            if updates := next_pod.metadata.annotations.get(VPA_UPDATES):
+                new = with_annotation(new, VPA_UPDATES, updates)
         return world.cluster.view(new)
 
     @property
@@ -185,6 +195,8 @@ class NextRestarts(Record, dict=True):
     """The workloads that are not tested here, because their new pods are tested elsewhere."""
     audit: AuditScope | None = None
     """The workloads that are all tested, and whose failures count without a change; or None."""
+    written_with_surge: Collection[Owner] = ()
+    """The written workloads whose whole next rollout is tested if their autoscaler changes."""
 
     @cached_property
     def newly_failing(self) -> dict[Owner, Restart]:
@@ -251,10 +263,8 @@ class NextRestarts(Record, dict=True):
         is_audited = self.audit and isinstance(source, Workload) and after.all(ServiceAccount)
         if (ServiceAccount.kind_name in removed_kinds or is_audited) and account is None:
             return "the input lacks the name of the ServiceAccount"
-        level = SecurityLevel.of(namespace, after, self.world.server)
-        earlier_level = SecurityLevel.of(namespace, self.before, self.world.server)
-        if level and level != earlier_level and traits_of(source, after) is None:
-            return "the input lacks the settings that Pod Security reads"
+        if why := self._why_security_is_unknown(restart):
+            return why
         if restart.gets_node is None and self.audit:
             # Without the rest of the cluster, the doubt `room` says so for all workloads.
             return "" if after.lacks_rest_of_cluster else "it is not known whether one gets a node"
@@ -266,6 +276,21 @@ class NextRestarts(Record, dict=True):
             if (earlier and earlier.gets_node) or (is_barred and node.name in self._node_changes):
                 return "it is not known whether one gets a node"
         return ""
+
+    def _why_security_is_unknown(self, restart: Restart) -> str:
+        """Return why Pod Security may refuse a pod in its changed namespace; else empty."""
+        after = self.world.snapshot
+        server = self.world.server
+        namespace = restart.old_pod.pod.namespace
+        level = SecurityLevel.of(namespace, after, server)
+        if level is None or self.before.get(Namespace, namespace) == after.get(
+            Namespace, namespace
+        ):
+            return ""
+        earlier_level = SecurityLevel.of(namespace, self.before, server)
+        if level != earlier_level and traits_of(restart.source, after) is None:
+            return "the input lacks the settings that Pod Security reads"
+        return why_security_is_unknown(restart.pod.pod, after, self.before, server)
 
     def _restart_before_change(self, owner: Owner, restart: Restart) -> Restart | None:
         """Return the same restart before the change; None if the workload had no running pod.
@@ -343,6 +368,22 @@ class NextRestarts(Record, dict=True):
                 pods[key] for key, pod in pods.objects().items() if _selects_namespaces(pod)
             )
         yield from self._pods_with_changed_classes()
+        yield from self._pods_with_changed_autoscalers()
+
+    def _pods_with_changed_autoscalers(self) -> Iterator[LivePod]:
+        """Yield the pods of the workloads whose VerticalPodAutoscaler is new, changed or gone."""
+        world = self.world
+        changed_keys = set(self._changed_keys(VerticalPodAutoscaler))
+        for namespace in {key.partition("/")[0] for key in changed_keys}:
+            for live in world.store.pods.in_namespace(namespace):
+                owner = world.store.workload_of(live)
+                if owner in self.written_with_surge:
+                    continue
+                autoscalers = (
+                    autoscaler_of(owner, state) for state in (self.before, world.snapshot)
+                )
+                if any(item and key_of(item) in changed_keys for item in autoscalers):
+                    yield live
 
     def _pods_with_changed_storage(self) -> Iterator[LivePod]:
         """Yield the pods whose claim is being deleted, or whose volume or CSINode has changed."""

@@ -303,8 +303,9 @@ class ChangeResult(Record, dict=True):
         with_new_pods = set(self.on_delete_replacements.owners)
         outside = (pods.target for pods in self.pods_outside_runs)
         with_new_pods.update(target.owner for target in outside if target.difference != SAME)
+        surging = {t.owner for t in self.targets if t.rollable and t.rollable.needs_spare_capacity}
         return NextRestarts(
-            self.world, self.control_plane, self.before, with_new_pods, self.options.audit
+            self.world, self.control_plane, self.before, with_new_pods, self.options.audit, surging
         )
 
     @cached_property

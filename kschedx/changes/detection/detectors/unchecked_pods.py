@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Final
 
 from kschedx.base.record import replace
 from kschedx.base.words import inflect, join_names
-from kschedx.changes.deploy.target import CHANGED
+from kschedx.changes.deploy.target import CHANGED, SAME
 from kschedx.changes.detection import suspects
 from kschedx.changes.detection.detectors.unplaced import describe_blocked_volume
 from kschedx.changes.detection.new_pods.facts import Course, NewPods
@@ -21,10 +21,12 @@ from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.verdicts.origin import ABOUT_MISSING_INPUT, RiskOrigin
 from kschedx.changes.verdicts.risk import Doubt, DoubtCode
 from kschedx.model.api.scheduling import SYSTEM_PRIORITIES, PriorityClass, RuntimeClass
+from kschedx.model.cluster.admission.injected_security import why_security_is_unknown
 from kschedx.model.cluster.mutations.new_pod import next_pod_of
 from kschedx.model.cluster.status.missing_facts import MissingFact, missing_fact
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.snapshot.admission.admit import Admission
+from kschedx.model.snapshot.admission.pod_security import SecurityLevel
 
 if TYPE_CHECKING:
     from kschedx.changes.detection.new_pods.volcano_jobs import VolcanoJobOutcome
@@ -47,6 +49,7 @@ def detect(change: ChangeResult) -> Iterator[Doubt]:
     for name, fact in _missing_facts(change):
         yield _as_doubt(not_checked_origin(name, fact.clause, ABOUT_MISSING_INPUT), fact.kind)
     yield from _unknown_surroundings(change)
+    yield from _unknown_security(change)
     yield from _undecided_placements(change.placed_pods)
     yield from _undecided_despite_nodes(change.placed_pods)
     for pods in change.pods_outside_runs:
@@ -79,6 +82,19 @@ def _unknown_surroundings(change: ChangeResult) -> Iterator[Doubt]:
         if pods.new_policy:
             why = f"the new MutatingAdmissionPolicy {pods.new_policy} may change its pods"
             yield _as_doubt(_partly_checked(pods.name, why, "mutating policy"))
+
+
+def _unknown_security(change: ChangeResult) -> Iterator[Doubt]:
+    """Report workloads whose new pods get a container that Pod Security may refuse."""
+    world = change.world
+    for pods in change.new_pods:
+        target = pods.target
+        is_enforced = SecurityLevel.of(target.item.namespace, world.snapshot, world.server)
+        if not is_enforced or target.difference == SAME or pods.is_refused:
+            continue
+        pod = world.admission.next_pod_of(target.item)
+        if why := why_security_is_unknown(pod, world.snapshot, change.before, world.server):
+            yield _as_doubt(_partly_checked(pods.name, why, "injected container"))
 
 
 def _partly_checked(name: ObjectName, message: str, about: str) -> RiskOrigin:

@@ -110,7 +110,45 @@ def test_table_alone_does_not_show_that_pod_security_refuses_a_mesh(answer):
     labels = {"istio-injection": "enabled", "pod-security.kubernetes.io/enforce": "baseline"}
     objects = [namespace(labels), webhook("a.istio.io"), node("n1")]
 
-    assert answer(objects, "check new.json", [deployment(template())])[0] == 0
+    code, text = answer(objects, "check new.json", [deployment(template())])
+
+    assert code == 0
+    assert "baseline may refuse the injected container istio-init" in text
+
+
+@pytest.mark.parametrize(
+    ("name", "level", "expected"),
+    [
+        ("istio-init", "baseline", "NET_ADMIN, for the injected container istio-init"),
+        ("istio-validation", "baseline", "OK: "),
+        ("istio-validation", "restricted", "restricted may refuse the injected container istio-"),
+        ("agent", "baseline", "baseline may refuse the injected container agent"),
+    ],
+)
+def test_new_level_is_tested_with_the_injected_containers(answer, name, level, expected):
+    context = {
+        "allowPrivilegeEscalation": False,
+        "capabilities": {"drop": ["ALL"]},
+        "runAsNonRoot": True,
+        "seccompProfile": {"type": "RuntimeDefault"},
+    }
+    written = template(containers=[container("app", "1", securityContext=context)])
+    meshed = running(written, PROXY | {"initContainers": [container(name, "10m")]})
+    label = f"kubectl label namespace shop pod-security.kubernetes.io/enforce={level}"
+
+    _, text = answer([ISTIO, node("n1"), *meshed], f"try -f cluster.json --complete {label}")
+
+    assert expected in text
+
+
+@pytest.mark.parametrize(("minimum", "verdict"), [("8", "Caution: "), ("2", "OK: ")])
+def test_autoscaler_is_tested_with_a_workload_that_has_no_manifest(answer, minimum, verdict):
+    objects = [node("n1"), VPA_WEBHOOK, *running(template(), {})]
+
+    _, text = answer(objects, "check --allow-empty new.json", [vpa(minAllowed={"cpu": minimum})])
+
+    assert verdict in text
+    assert ("VerticalPodAutoscaler web" in text) == (minimum == "8")
 
 
 def test_two_sidecars_of_a_pending_pod_are_named_together(answer):
