@@ -59,7 +59,11 @@ _ORDERS_IF_LARGE: Final = 2
 _SHARE_OF_ORDERS: Final = 0.8
 """The part of the computing budget for orders of events. The rest is for later simulations."""
 _WORK_IF_AMPLE_ROOM: Final = 1_000_000
-"""The units of work for the orders of a drain that completes, and whose pods do not compete."""
+"""The units of work for the orders of a rollout or drain that completes with room to spare."""
+_ORDINARY_EVENTS: Final = frozenset(
+    {"created", "unschedulable", "woken", "bound", "ready", "deleted", "stopped", "gone"}
+)
+"""The events of a pod that at worst waits for room: no quota, volume or autoscaler is involved."""
 _WORK_WITHOUT_ANALYSIS: Final = 125_000
 """The units of work for the orders of `simulate_without_analysis`, which runs once for each fix.
 
@@ -205,10 +209,14 @@ def _orders_worth_trying(first: Simulated) -> int:
     """Return how many orders of events to simulate, judging by the `first` run."""
     if exceeds_any_cluster(first.world):
         return 1
+    affordable = _WORK_IF_AMPLE_ROOM // max(first.result.work, 1)
     if rollouts_in(first):
+        # After the least and the most favourable order, the others vary only the last few of a long
+        # rollout's choices.
+        if affordable < MAX_RUNS and _completes_without_rivals(first):
+            return max(affordable, _ORDERS_IF_LARGE)
         return MAX_RUNS
     if not _is_in_large_cluster(first):
-        affordable = _WORK_IF_AMPLE_ROOM // max(first.result.work, 1)
         if affordable < MAX_RUNS and drain_in(first) and first.succeeds:
             return MAX_RUNS if pods_compete(first.world) else max(affordable, 1)
         is_simple_failure = isinstance(first, SimulatedFailure) and not pods_compete(first.world)
@@ -219,6 +227,16 @@ def _orders_worth_trying(first: Simulated) -> int:
         return 1
     # Too few orders can hide a failure. Once one is known, they can only hide a lucky success.
     return MAX_RUNS if first.succeeds else _ORDERS_IF_LARGE
+
+
+def _completes_without_rivals(run: Simulated) -> bool:
+    """Return whether the change succeeds, and its pods only ever wait for their own old pods."""
+    world = run.world
+    if not run.succeeds or world.choices.races or world.initial.cluster.waiting:
+        return False
+    if not _ORDINARY_EVENTS.issuperset(event.code for event in world.events):
+        return False
+    return not (creates_pods_of_several_workloads(world) or pods_compete(world))
 
 
 def _orders_without_analysis(first: Simulated) -> int:
