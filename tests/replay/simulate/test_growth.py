@@ -15,6 +15,7 @@ from kschedx.model.api.release import parse_release
 from kschedx.model.cluster.workloads.ownership import Owner
 from kschedx.replay.autoscalers.karpenter.daemons import DaemonPodIndex
 from kschedx.replay.schedulers.kube.cycle import KubeScheduler
+from kschedx.replay.simulate.controllers import daemonset
 from kschedx.replay.simulate.failure import FailNodes
 from kschedx.replay.simulate.orders import Choices
 from kschedx.replay.simulate.pod_index import PodIndex
@@ -26,10 +27,12 @@ from tests.questions import ask_about
 from tests.replay.simulate.clusters import (
     TIMING,
     cluster,
+    daemon_set,
     deployment,
     node,
     pod,
     rolled,
+    spec,
     stateful_set,
 )
 
@@ -226,6 +229,53 @@ def test_a_sync_reads_no_more_pods_with_twice_the_replicas(monkeypatch, workload
 
     # Each replica takes the same number of syncs.
     assert 0 < many // 40 <= few // 20
+
+
+def items_sorted_by_daemon_set(monkeypatch, node_count, workload_spec):
+    """Return how many nodes and pods the controller sorts in one rollout."""
+    sizes = []
+
+    def counting_sorted(items, **options):
+        result = sorted(items, **options)
+        sizes.append(len(result))
+        return result
+
+    names = [f"n{number}" for number in range(node_count)]
+    web = daemon_set("web", "100m", *names, workload_spec=workload_spec)
+    monkeypatch.setattr(daemonset, "sorted", counting_sorted, raising=False)
+    assert rolled(cluster(*map(node, names), web)).complete
+    return sum(sizes)
+
+
+@pytest.mark.parametrize("limits", [{"maxUnavailable": 1}, {"maxUnavailable": 0, "maxSurge": 1}])
+def test_a_daemon_set_sorts_no_more_in_a_sync_with_twice_the_nodes(monkeypatch, limits):
+    workload_spec = {"updateStrategy": {"type": "RollingUpdate", "rollingUpdate": limits}}
+    few = items_sorted_by_daemon_set(monkeypatch, 20, workload_spec)
+    many = items_sorted_by_daemon_set(monkeypatch, 40, workload_spec)
+
+    assert 0 < many // 40 <= few // 20
+
+
+def events_read_when_job_loses_pods(folder, count):
+    template = {"metadata": {"labels": {"app": "batch"}}, "spec": spec("10m")}
+    job = {
+        "apiVersion": "batch/v1",
+        "kind": "Job",
+        "metadata": {"name": "batch", "namespace": "default", "uid": "batch"},
+        "spec": {"parallelism": count, "backoffLimit": 2 * count, "template": template},
+        "status": {"active": count},
+    }
+    owner = "Job", "batch"
+    pods = [pod(f"batch-{number}", "10m", on="n0", owner=owner) for number in range(count)]
+    calls = calls_for_loss_of_zone(folder, [*nodes_in_zones(2), job, *pods])
+    assert calls["JobController._count_failure"] >= count
+    return calls["SimulationEvent.disruption"]
+
+
+def test_a_job_reads_no_more_events_for_a_lost_pod_with_twice_the_pods(tmp_path):
+    few, many = (events_read_when_job_loses_pods(tmp_path, count) for count in (20, 40))
+
+    assert 0 < many <= 2 * few
 
 
 def test_workloads_sync_in_sorted_order_and_once_even_if_they_were_removed_and_queued_again():

@@ -16,6 +16,7 @@ Differences: failed pods are replaced without the exponential back-off.
 from __future__ import annotations
 
 import enum
+from bisect import bisect_left, insort
 from collections.abc import Iterator, Sequence
 from operator import attrgetter
 from typing import ClassVar, Self
@@ -83,6 +84,26 @@ class _NodeState(enum.Enum):
     """The node's old pod is available, or else its new pod. This is tracked only with maxSurge."""
     UNWANTED = enum.auto()
     """The node has an old pod but should not run one."""
+
+
+class _NodesByState:
+    """The names of the nodes in each state of a rolling update, in alphabetical order."""
+
+    def __init__(self) -> None:
+        self._names: dict[_NodeState, list[str]] = {state: [] for state in _NodeState}
+        self._states: dict[str, Sequence[_NodeState]] = {}
+
+    def set_states(self, name: str, states: Sequence[_NodeState]) -> None:
+        """Put the node into these states, and take it out of all others."""
+        for state in self._states.get(name, ()):
+            names = self._names[state]
+            del names[bisect_left(names, name)]
+        for state in states:
+            insort(self._names[state], name)
+        self._states[name] = states
+
+    def __getitem__(self, state: _NodeState) -> Sequence[str]:
+        return self._names[state]
 
 
 class _SettledPods:
@@ -156,8 +177,7 @@ class _IncrementalSync:
         """The keys of the pods that do not have the newest revision."""
         self.due = settled.other_nodes.copy()
         """Names of the nodes that the next sync has to examine."""
-        self.nodes_in: dict[_NodeState, set[str]] = {state: set() for state in _NodeState}
-        """The names of the nodes in each state of the rolling update."""
+        self.nodes_in = _NodesByState()
         self._node_of = settled.node_of.copy()
         self._events_seen = len(world.events)
         for key in world.store.pods.changed_keys().union(settled.other_pods):
@@ -312,8 +332,6 @@ class _IncrementalSync:
         """
         due = self.due
         self.due = set()
-        for names in self.nodes_in.values():
-            names -= due
         states_of_node = (
             self._states_with_surge if self.limits.max_surge else self._states_without_surge
         )
@@ -321,9 +339,8 @@ class _IncrementalSync:
             pods = self.on_node.get(name, [])
             # The states only decide which old pod is next. Without old pods they are not needed,
             # because no pod becomes old while this instance is valid.
-            if self.old_pods and (pods or name in self.should_run):
-                for state in states_of_node(name):
-                    self.nodes_in[state].add(name)
+            has_states = bool(self.old_pods) and (bool(pods) or name in self.should_run)
+            self.nodes_in.set_states(name, tuple(states_of_node(name)) if has_states else ())
             if any(live.ready and not self.available(live) for live in pods):
                 self.due.add(name)
 
@@ -355,7 +372,7 @@ class _IncrementalSync:
         The pods are sorted by node name. At most `limit` are returned.
         """
         pods = []
-        for name in sorted(self.nodes_in[state])[:limit]:
+        for name in self.nodes_in[state][:limit]:
             _, old = self._new_and_old_pods(name)
             pods.append(old[0])
         return pods

@@ -10,7 +10,6 @@ Differences: no pod completes, and a lost one is replaced without a delay. Failu
 for each index. Only a deadline that the change sets is applied.
 """
 
-from collections.abc import Iterable
 from typing import Final
 
 from kschedx.model.api.meta import Object
@@ -20,7 +19,6 @@ from kschedx.model.cluster.workloads.ownership import Owner
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.simulate.controllers.replicaset import ReplicaController
 from kschedx.replay.simulate.events import Disruption
-from kschedx.replay.simulate.live_pod import LivePod
 from kschedx.replay.simulate.world import World
 
 _EXIT_CODE_SIGTERM: Final = 143
@@ -45,6 +43,9 @@ class JobController(ReplicaController[Job]):
             # If the Job replaces one of the same name, that Job's lost pods are not its failures.
             self._follow_pods()
         self._failed_pods = self.item.status.failed
+        self._simply_deleted: set[tuple[str, str]] = set()
+        """The key and uid of each pod that a command has deleted in the first `_events_seen`."""
+        self._events_seen = 0
 
     def desired_pods(self) -> int:
         if self.item.has_ended:
@@ -92,9 +93,7 @@ class JobController(ReplicaController[Job]):
         spec = self.item.spec
         # An evicted or preempted pod gets the condition DisruptionTarget, which a podFailurePolicy
         # can match. A pod that is simply deleted does not.
-        events = self.world.events
-        simply_deleted = (event.pod for event in events if event.disruption is Disruption.DELETED)
-        is_disrupted = lost_pod not in _identities(simply_deleted)
+        is_disrupted = not self._was_simply_deleted(lost_pod)
         action = spec.action_for(_EXIT_CODE_SIGTERM, is_disrupted=is_disrupted)
         action_if_killed = spec.action_for(_EXIT_CODE_SIGKILL, is_disrupted=is_disrupted)
         if action != "Ignore":
@@ -108,6 +107,15 @@ class JobController(ReplicaController[Job]):
             self.failure_reason = f"the lost pod exceeds its backoffLimit of {spec.backoff_limit}"
         elif action_if_killed.startswith("Fail") or (action == "Count" and self._may_be_at_limit):
             self.world.not_checked[str(self.owner)] = "the lost pod may fail the Job"
+
+    def _was_simply_deleted(self, lost_pod: tuple[str, str]) -> bool:
+        """Return whether the pod with this key and uid was deleted without an eviction."""
+        events = self.world.events
+        for event in events[self._events_seen :]:
+            if event.disruption is Disruption.DELETED:
+                self._simply_deleted.add((event.pod.key, event.pod.uid))
+        self._events_seen = len(events)
+        return lost_pod in self._simply_deleted
 
     @property
     def _may_be_at_limit(self) -> bool:
@@ -139,8 +147,3 @@ def seconds_to_new_deadline(
     if new_deadline is None or (old_deadline is not None and old_deadline <= new_deadline):
         return None
     return new_deadline - (age_of(old.status.start_time, calendar_at_latest_time(cluster)) or 0)
-
-
-def _identities(pods: Iterable[LivePod]) -> set[tuple[str, str]]:
-    """Return the key ("namespace/name") and the uid of each pod."""
-    return {(live.key, live.uid) for live in pods}
