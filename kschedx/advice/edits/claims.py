@@ -21,7 +21,7 @@ from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.nested_values import escape_key
 from kschedx.base.record import Record, replace
 from kschedx.base.similar import likely_intended_name
-from kschedx.base.words import inflect, join_few_names, noun_and_names
+from kschedx.base.words import inflect, join_all, join_few_names, noun_and_names
 from kschedx.diagnosis.forecasts.deletions import volumes_deleted_with, with_empty_claims
 from kschedx.model.api.json_patch import Operation, apply_patch
 from kschedx.model.api.meta import ObjectMeta
@@ -100,8 +100,8 @@ class MovePodsWithoutClaims(DeletePods):
 
     @property
     def message(self) -> str:
-        claims = f"{inflect(len(self.claims), 'claim', 'claims')} {' and '.join(self.claims)}"
-        return f"move {' and '.join(self.pods)} by deleting it with {claims}"
+        claims = f"{inflect(len(self.claims), 'claim', 'claims')} {join_all(self.claims)}"
+        return f"move {join_all(self.pods)} by deleting it with {claims}"
 
     def warning(self, scope: FixScope, veto: str) -> str:
         claims = (

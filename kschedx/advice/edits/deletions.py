@@ -12,7 +12,7 @@ from typing import ClassVar, Final
 from kschedx.advice.edits.edit import Cost, Edit, FixScope, Step
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
-from kschedx.base.words import inflect, noun_and_names
+from kschedx.base.words import inflect, join_all, noun_and_names
 from kschedx.model.api.numbers import parse_integer
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.workloads.workload import Workload
@@ -41,11 +41,11 @@ class DeletePods(Edit):
 
     @property
     def approver(self) -> str:
-        return f"the owner of {' and '.join(self.pods)}"
+        return f"the owner of {join_all(self.pods)}"
 
     @property
     def message(self) -> str:
-        return f"delete {' and '.join(self.pods)} on {self.node}"
+        return f"delete {join_all(self.pods)} on {self.node}"
 
     def any_is_recreated(self, cluster: ClusterView) -> bool:
         """Return whether a controller would create a replacement for any of the pods."""
@@ -113,11 +113,11 @@ class EndDeletion(DeletePods):
         actions = []
         for key, finalizers in zip(self.pods, self.finalizers, strict=True):
             if finalizers:
-                actions.append(f"remove finalizer {' and '.join(finalizers)} from {key}")
+                actions.append(f"remove finalizer {join_all(finalizers)} from {key}")
             else:
                 actions.append(f"force-delete {key}")
         are = inflect(len(self.pods), "is", "are")
-        return f"{' and '.join(actions)} on {self.node}, which {are} terminating already"
+        return f"{join_all(actions)} on {self.node}, which {are} terminating already"
 
     def warning(self, scope: FixScope, veto: str) -> str:
         verb = "remove the finalizers of" if any(self.finalizers) else "force-delete"
@@ -138,7 +138,7 @@ class RecreatePods(Edit):
 
     @property
     def message(self) -> str:
-        return f"delete {' and '.join(self.pods)}, to be recreated by the controller"
+        return f"delete {join_all(self.pods)}, to be recreated by the controller"
 
     def describe(self, scope: FixScope) -> str:
         pods = noun_and_names("pod", [*map(scope.short_name, self.pods)])

@@ -449,8 +449,10 @@ class CheckReport(Report, kw_only=True):
 
         if finding_counts or not self.not_checked:
             no_problems = "no new problems" if self.compared_to_base else "no problems"
-            workloads = format_count(len(self.checked), "workload")
-            text = f"{finding_counts or no_problems} in {workloads}, {against_nodes}."
+            where = f" in {format_count(len(self.checked), 'workload')}"
+            if finding_counts and not self.checked:  # they are about other objects
+                where = ""
+            text = f"{finding_counts or no_problems}{where}, {against_nodes}."
             is_at_risk = finding_counts and self.outcome is ChangeOutcome.AT_RISK
             # `_uncertainty_text` says "may" already, and an audit has no change.
             if is_at_risk and not (self._uncertainty_text or self.is_audit):

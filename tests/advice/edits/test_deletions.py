@@ -1,6 +1,6 @@
 """Pods that are deleted or moved."""
 
-from kschedx.advice.edits.deletions import EndDeletion
+from kschedx.advice.edits.deletions import DeletePods, EndDeletion
 from kschedx.advice.edits.move_price import MovePrice
 from kschedx.advice.edits.moves import MovePod
 from tests.builders import cluster, node, pod
@@ -14,6 +14,10 @@ def test_end_deletion() -> None:
         "remove finalizer x.io/f from a/held and force-delete a/slow on n1, which are terminating "
         "already"
     )
+
+
+def test_three_deleted_pods_are_a_list() -> None:
+    assert DeletePods("n1", ("a/x", "a/y", "a/z")).message == "delete a/x, a/y and a/z on n1"
 
 
 def test_moved_pods_are_recreated_on_their_new_nodes() -> None:

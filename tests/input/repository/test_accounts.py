@@ -82,6 +82,15 @@ def test_only_paths_include_a_kustomization(text):
 
 
 @needs_programs
+def test_summary_counts_no_workloads_if_nothing_renders():
+    write({"kustomization.yaml": "resources: [gone.yaml]"})
+
+    text = " ".join(check(*ALONE, "--allow-empty").out.split())
+
+    assert "1 error, checked against" in text
+
+
+@needs_programs
 def test_a_key_that_kustomize_refuses_is_an_error():
     write(FINE | kustomization("a", "resource: [b.yaml]"))
 
