@@ -215,7 +215,6 @@ class RolloutReporter(Record, dict=True):
             effects=rollout_effects(result),
             is_under_way=analysis.is_under_way,
             needs_recovery=analysis.needs_recovery,
-            has_unsimulated_wait=analysis.has_unsimulated_wait,
             key_events=() if why_uncertain else self._key_events,
             workload=self._shown_name,
             change=differences(old_workload, simulated.item) if old_workload else ("new",),
@@ -236,7 +235,7 @@ class RolloutReporter(Record, dict=True):
             not_checked=self._unchecked_objects,
             fixes=fixes.items if fixes else (),
             rejected_fixes=fixes.rejected if fixes else (),
-            with_fixes=_runs_with_fixes(analysis, fixes) if fixes else (),
+            with_fixes=_runs_with_fixes(analysis, fixes) if fixes and fixes.items else (),
             searched_for_fixes=against_deadlock is not None,
             check_rows=_check_without_fix(analysis, against_deadlock) if against_deadlock else (),
             already_pending_pod=_already_pending_pod(analysis) if against_deadlock else "",
@@ -336,12 +335,17 @@ class RolloutReporter(Record, dict=True):
 
 
 def _runs_with_fixes(analysis: RolloutAnalysis, fixes: ChangeFixes) -> tuple[RolloutRun, ...]:
-    """Return the course of the rollout with each fix."""
-    # This run stands in for the fixes that have no simulation of their own.
-    default_run = (
-        describe(analysis.after_wait) if analysis.has_unsimulated_wait else analysis.run_report
-    )
-    return tuple(fixes.runs_by_edits.get(fix.edits, default_run) for fix in fixes.items)
+    """Return the course of the rollout with each fix, or a placeholder if it is not known."""
+    # Imported late, because an answer without fixes does not need it.
+    from kschedx.advice.remedies.rollout_steps import steps_to_continue_rollout
+
+    runs = dict(fixes.runs_by_edits)
+    # The rollout's own simulation has taken these steps, such as deleting the old pods by hand.
+    for step in steps_to_continue_rollout(analysis):
+        waits = analysis.has_unsimulated_wait
+        runs[step.edits] = describe(analysis.after_wait) if waits else analysis.run_report
+    unknown = analysis.run_report.as_placeholder("no run with this fix is recorded")
+    return tuple(runs.get(fix.edits, unknown) for fix in fixes.items)
 
 
 def _check_without_fix(analysis: RolloutAnalysis, fixes: ChangeFixes) -> tuple[Row, ...]:

@@ -165,6 +165,7 @@ class RolloutRunJson(Record):
     @classmethod
     def convert(cls, run: RolloutRun) -> Self:
         effect = run.end_state.own_effect
+        has_end = run.is_simulated and not run.is_refused
         return cls(
             outcome=RolloutOutcome.of(run.outcome),
             old=run.old,
@@ -180,12 +181,12 @@ class RolloutRunJson(Record):
             notes=run.notes,
             not_checked=run.not_checked,
             strategy_step=run.strategy_step,
-            workload_outcome=None if run.is_refused or run.unmodelled_plugins else run.end_state,
+            workload_outcome=run.end_state if has_end and not run.unmodelled_plugins else None,
             wanted=run.wanted,
             updated=run.updated,
             broken_budgets=run.end_state.preemptions.broken_budgets,
             displaced=run.displaced,
-            ready=None if run.is_refused else WorkloadReadinessJson.convert(effect),
+            ready=WorkloadReadinessJson.convert(effect) if has_end else None,
             step=run.step,
         )
 

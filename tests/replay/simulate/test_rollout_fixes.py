@@ -1,5 +1,7 @@
 """What lets a stuck rollout complete: each fix is replayed."""
 
+import json
+
 from kschedx.advice.edits.placement import HonorTaints
 from kschedx.answers.rollouts.upgrade import simulate_upgrade
 from kschedx.base.record import replace
@@ -8,6 +10,7 @@ from kschedx.output.render.text.page import Style
 from kschedx.output.render.text.upgrade import render_upgrade
 from kschedx.output.reports.upgrade import RolloutReport
 from tests.lines import warning_lines
+from tests.questions import ask
 from tests.replay.simulate.clusters import (
     choice,
     cluster,
@@ -19,12 +22,30 @@ from tests.replay.simulate.clusters import (
     stateful_set,
     workload,
 )
+from tests.replay.simulate.custom_workloads import clone_set, hooked
 from tests.replay.simulate.stuck_restarts import (
     FULL_SET,
     TWO_NODES,
     fix_with,
     restart_report,
 )
+
+
+def test_fix_without_a_run_does_not_get_the_stuck_one() -> None:
+    command = "kubectl set image deploy/web -n prod c=web:"
+    rollout = json.loads(ask("try", "-f", "example:upgrade", "-o", "json", command).out)["rollout"]
+
+    (run,) = rollout["withFixes"]
+    assert rollout["worst"]["outcome"] == "deadlock"
+    assert (run["outcome"], run["stuck"], run["timeline"]) == ("not-checked", [], [])
+    assert (run["ready"], run["workloadOutcome"]) == (None, None)
+
+
+def test_end_of_a_wait_has_the_run_that_goes_on() -> None:
+    objects = hooked(clone_set("1", *"abc"), "preDelete", "PreparingDelete")
+    report = restart_report(cluster(*map(node, "abc"), objects))
+
+    assert (report.outcome, [run.outcome for run in report.with_fixes]) == ("held", ["completes"])
 
 
 def test_completing_rollout_gets_no_fix() -> None:

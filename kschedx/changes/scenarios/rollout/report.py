@@ -6,7 +6,7 @@ They answer "will this rollout finish, and if not, what does it wait for?". The 
 
 from collections.abc import Mapping
 
-from kschedx.base.record import Record, field
+from kschedx.base.record import Record, field, replace
 from kschedx.base.words import format_count, inflect, join_names
 from kschedx.changes.verdicts.risk import ChangeOutcome
 from kschedx.model.cluster.admission.pod_creation import CreationRefusal
@@ -154,6 +154,14 @@ class RolloutRun(Record):
     """
     refusals: tuple[CreationRefusal, ...] = ()
     """The reasons why the API server refuses the next pod or ReplicaSet of a stuck rollout."""
+    is_simulated: bool = True
+    """False for the placeholder of a run that nobody has simulated."""
+
+    def as_placeholder(self, reason: str) -> RolloutRun:
+        """Return a run of this workload that claims nothing: it has no events, and only zeros."""
+        nothing = Outcome(replace(self.end_state.own_effect, wanted=0), 0, 0, 0)
+        unknown = ChangeOutcome.NOT_CHECKED
+        return RolloutRun(unknown, nothing, old=0, seconds=0, reason=reason, is_simulated=False)
 
     @property
     def wanted(self) -> int:
