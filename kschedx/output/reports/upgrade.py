@@ -53,8 +53,6 @@ class RolloutReport(SimulationReport, kw_only=True):
     """Whether the rollout has begun in the cluster already."""
     needs_recovery: Hidden[bool] = False
     """Whether the rollout completes only if pods recover that are not Ready now."""
-    has_unsimulated_wait: Hidden[bool] = False
-    """Whether the rollout is held by something that is not simulated, such as a hook."""
     replicas: int
     strategy: str
     controller_basis: Basis = Basis.SOURCE
@@ -95,7 +93,8 @@ class RolloutReport(SimulationReport, kw_only=True):
     with_fixes: tuple[RolloutRun, ...] = ()
     """One simulated rollout for each entry of `fixes`, with that fix applied.
 
-    The order is the same as in `fixes`. It is empty if the only fix cannot be simulated.
+    The order is the same as in `fixes`. For a fix without such a simulation, the entry has the
+    outcome `not-checked` and no events, and its numbers are 0.
     """
     avoid: tuple[Fix, ...] = ()
     """Fixes that would let the rollout complete, but are harmful."""
@@ -171,19 +170,16 @@ class RolloutReport(SimulationReport, kw_only=True):
             return "Nothing stops the rollout without the new pod:"
         return "Another order of events does not stop it:"
 
-    def differing_best_case_events(self) -> Sequence[TimelineEntry]:
-        """Return the part of the best-case timeline that differs from the worst-case timeline.
+    def differing_events(self, run: RolloutRun) -> Sequence[TimelineEntry]:
+        """Return the part of the run's timeline that differs from the worst-case timeline.
 
         The list of events starts just before the first difference.
         """
-        if self.best is None:
-            return ()
-        best = self.best.timeline
-        worst = self.worst.timeline
-        for index, (best_event, worst_event) in enumerate(zip(best, worst, strict=False)):
-            if best_event != worst_event:
-                return best[max(index - 1, 0) :]
-        return best
+        pairs = zip(run.timeline, self.worst.timeline, strict=False)
+        for index, (event, worst_event) in enumerate(pairs):
+            if event != worst_event:
+                return run.timeline[max(index - 1, 0) :]
+        return run.timeline
 
     @property
     def search_summary(self) -> str:

@@ -243,6 +243,16 @@ class WhyReport(Report, kw_only=True):
         """The verdict, if the question is about a single pod."""
         return self.explanations[0].verdict(self.alike_count if self.stands_for_workload else 0)
 
+    @property
+    def workload_in_verdict(self) -> str:
+        """The workload that `message` names, such as "Deployment prod/web"; empty if none."""
+        if self.admission is not None:
+            return ""
+        if self.asked:
+            return self.asked if self.workload is not None else ""
+        verdict = self.pod_verdict
+        return str(verdict.workload if verdict.workload_pod_count else verdict.down_workload or "")
+
     def _incident_headline(self, row: OverviewRow, incident: Incident) -> str:
         """Return the verdict if the first row is one fault that holds up several workloads."""
         subject = f"{len(row.owners)} workloads"

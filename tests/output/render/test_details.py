@@ -1,6 +1,7 @@
 """The details of a card are built once, and every format has each of their sections."""
 
 import json
+import re
 import shlex
 from contextlib import redirect_stdout
 from io import StringIO
@@ -18,6 +19,7 @@ from kschedx.output.render.text.details import write_sections
 from kschedx.output.render.text.page import Page, Style
 from kschedx.output.reports.cards.card import (
     Bullets,
+    Drawing,
     Line,
     OtherCauses,
     Paragraphs,
@@ -28,12 +30,17 @@ from kschedx.output.reports.cards.card import (
     labelled,
     section,
 )
+from kschedx.output.reports.cards.check import affected_objects, problem_card, template_note
+from kschedx.output.reports.check import CheckReport
+from tests.input.repository.trees import needs_programs
 from tests.output.render.pages import COMMANDS, Parsed
 
-WITHOUT_DETAILS = ("each failure", "hostile manifests")
+EXAMPLES = Path(__file__).parents[3] / "examples"
 QUESTIONS = {
-    **{name: command for name, command in COMMANDS.items() if name not in WITHOUT_DETAILS},
+    **{name: command for name, command in COMMANDS.items() if name != "each failure"},
     "a failure": "simulate-failure worker-1 -f example:pending",
+    "a check": f"check {EXAMPLES / 'manifests'} --no-cluster",
+    "an audit": "check --all -f example:waiting",
     "a gang": "why vcjob/train -f example:gang",
     "a queue": "why queue/research -f example:gang",
     "Kueue": "why -f example:kueue",
@@ -69,6 +76,17 @@ def texts_of(part):
     return [found for child in children for found in texts_of(child)]
 
 
+def texts_of_problem(problem):
+    to_do = problem_card(problem).what_to_do
+    omitted = list(to_do.omitted_fix_sentences())
+    return [
+        problem.position,
+        affected_objects(problem).items,
+        template_note(problem.field) if problem.field else "",
+        [to_do.omitted_heading, *omitted] if omitted else [],
+    ]
+
+
 def lacking(sections, shown):
     """Return the texts that are not shown. Other columns may interrupt the words of a cell."""
     missing = []
@@ -82,7 +100,14 @@ def lacking(sections, shown):
     return missing
 
 
-@pytest.mark.parametrize("command", QUESTIONS.values(), ids=QUESTIONS)
+REPOSITORY = f"check {EXAMPLES / 'repository'} --no-cluster"
+
+
+@pytest.mark.parametrize(
+    "command",
+    [*QUESTIONS.values(), pytest.param(REPOSITORY, marks=needs_programs)],
+    ids=[*QUESTIONS, "a repository"],
+)
 def test_each_section_is_in_the_text_and_on_the_page_and_its_proofs_resolve(command, monkeypatch):
     built = []
     build = html_report.card_with_details
@@ -96,9 +121,15 @@ def test_each_section_is_in_the_text_and_on_the_page_and_its_proofs_resolve(comm
     screen = printed(command, "--details")
     ((report, card),) = built
 
-    assert any(texts_of(card.details))
-    assert lacking(card.details, page) == []
-    assert lacking([item for item in card.details if not item.is_page_only], screen) == []
+    wanted = [card.details, card.footer_sentences]
+    if isinstance(report, CheckReport):
+        wanted += [card.outlook, *map(texts_of_problem, report.problems)]
+
+    assert any(texts_of(card.details)) or report.problems
+    assert lacking(wanted, page) == []
+    assert lacking(wanted, screen) == []
+    for item in card.details:  # only a drawing may belong to one format
+        assert not item.is_page_only or all(isinstance(block, Drawing) for block in item.blocks)
     for statement in detail_statements(card.details):
         assert json.loads(render_proof(report, statement.proof))["proof"] == statement.proof
 
@@ -123,6 +154,24 @@ def test_the_heading_on_a_page_agrees_with_the_number_of_pods(replicas, heading,
     page = printed(f"why -n huge -f example:idle -f {file} --no-fixes", "-o", "html")
 
     assert f">{heading}</h4>" in page
+
+
+def test_fixes_with_the_same_timeline_share_it_and_a_failed_edit_is_listed_once():
+    screen = printed(COMMANDS["a rollout"], "--details")
+
+    assert re.findall("What happens with fix (.*)", screen) == ["1", "2 or 3", "4"]
+    assert screen.lower().count("update one pod first") == 1
+
+
+@pytest.mark.parametrize(("name", "is_named"), [("a workload", False), ("all Pending pods", True)])
+def test_the_details_name_the_workload_only_if_the_verdict_does_not(name, is_named):
+    assert ("<dt>Workload</dt>" in printed(COMMANDS[name], "-o", "html")) == is_named
+
+
+def test_the_notes_of_a_check_have_one_heading():
+    page = printed(QUESTIONS["a check"], "-o", "html")
+
+    assert re.findall(">(Notes?)<", page) == ["Notes"]
 
 
 def test_markup_in_any_block_stays_text():

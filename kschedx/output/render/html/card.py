@@ -11,10 +11,10 @@ from typing import Final
 
 from kschedx.advice.fix import Fix
 from kschedx.advice.fixes import Fixes
-from kschedx.output.render.html.markup import Markup, concatenate, tag
+from kschedx.output.render.html.markup import Markup, concatenate, paragraph, tag
 from kschedx.output.reports.cards.card import Card, CardEntry, NextQuestion, TimelineEvent, WhatToDo
-from kschedx.output.reports.victim_table import VICTIM_HEADINGS, VictimTable
-from kschedx.rows.effects import HEADINGS, EffectTable
+from kschedx.output.reports.victim_table import VICTIM_HEADINGS, VictimLine, VictimTable
+from kschedx.rows.effects import HEADINGS, EffectLine, EffectTable
 from kschedx.rows.row import Label, Row, Usage
 
 _DETAIL_CLASS: Final = "detail"
@@ -44,7 +44,7 @@ def render_card(card: Card, *, level: int = 1, excerpt: str = "", source: str = 
         # Entries with a heading are a side matter, and follow the fixes instead.
         "" if card.entries_heading else entries,
         _timeline(card.timeline),
-        tag("p", card.outlook) if card.outlook else "",
+        paragraph(card.outlook),
         _with_heading("Also reported", also_reported, level + 1) if card.also_reported else "",
         render_what_to_do(card.what_to_do, level=level + 1) if card.what_to_do else "",
         _with_heading(card.entries_heading, entries, level + 1) if card.entries_heading else "",
@@ -116,40 +116,30 @@ def _table(table: EffectTable) -> Markup:
     """Render the table of each workload's Ready pods: now, at their lowest, and at the end."""
     if not table.lines:
         return Markup()
-    head = tag("tr", *(tag("th", text.capitalize(), scope="col") for text in (*HEADINGS, "why")))
-    rows = []
-    for line in table.lines:
-        cells = (tag("td", text) for text in (*line.cells, line.note))
-        classes = _classes("waits" if line.is_serious else "", is_detail=line.is_detail)
-        rows.append(tag("tr", *cells, class_=classes))
+    rows = [_table_row(line, *line.cells, line.note) for line in table.lines]
     # `hidden_line_summaries` sum up the workloads that only the details list.
-    summary = (
-        tag("p", " ".join(table.hidden_line_summaries), class_=_SHORT_CLASS)
-        if table.hidden_line_summaries
-        else ""
-    )
-    element = tag("table", tag("thead", head), tag("tbody", *rows))
-    return tag("div", element, summary, class_=_classes("effects wide", is_detail=table.is_detail))
+    content = _summed_up_table((*HEADINGS, "why"), rows, " ".join(table.hidden_line_summaries))
+    return tag("div", content, class_=_classes("effects wide", is_detail=table.is_detail))
 
 
 def _victims(table: VictimTable) -> Markup:
     """Render the table of evicted pods, and of what becomes of each."""
     if not table.pods:
         return Markup()
-    head = tag("tr", *(tag("th", text.capitalize(), scope="col") for text in VICTIM_HEADINGS))
-    rows = []
-    for line in table.pods:
-        classes = _classes("waits" if line.is_serious else "", is_detail=line.is_detail)
-        rows.append(tag("tr", *(tag("td", text) for text in line.cells), class_=classes))
-    return tag(
-        "div",
-        tag("table", tag("thead", head), tag("tbody", *rows)),
-        tag("p", table.hidden_line_summary, class_=_SHORT_CLASS)
-        if table.hidden_line_summary
-        else "",
-        tag("p", table.chance) if table.chance else "",
-        class_="effects wide",
-    )
+    rows = [_table_row(line, *line.cells) for line in table.pods]
+    content = _summed_up_table(VICTIM_HEADINGS, rows, table.hidden_line_summary)
+    return tag("div", content, paragraph(table.chance), class_="effects wide")
+
+
+def _table_row(line: EffectLine | VictimLine, *cells: str) -> Markup:
+    classes = _classes("waits" if line.is_serious else "", is_detail=line.is_detail)
+    return tag("tr", *(tag("td", text) for text in cells), class_=classes)
+
+
+def _summed_up_table(headings: Sequence[str], rows: Sequence[Markup], summary: str) -> Markup:
+    head = tag("tr", *(tag("th", text.capitalize(), scope="col") for text in headings))
+    element = tag("table", tag("thead", head), tag("tbody", *rows))
+    return concatenate((element, paragraph(summary, _SHORT_CLASS)))
 
 
 def _entries(entries: Sequence[CardEntry], more: str) -> Markup:
@@ -160,18 +150,16 @@ def _entries(entries: Sequence[CardEntry], more: str) -> Markup:
     if not entries:
         return Markup()
     listing = tag("ul", *map(_entry, entries), class_="entries")
-    if not more:
-        return listing
     # If the details show further entries, they replace the text that counts them.
     has_details = any(entry.is_detail for entry in entries)
-    return concatenate((listing, tag("p", more, class_=_SHORT_CLASS if has_details else "")))
+    return concatenate((listing, paragraph(more, _SHORT_CLASS if has_details else "")))
 
 
 def _entry(entry: CardEntry) -> Markup:
     body = tag(
         "div",
         tag("p", entry.title, class_="title" if entry.text else ""),
-        tag("p", entry.text) if entry.text else "",
+        paragraph(entry.text),
         render_rows(entry.rows),
     )
     return tag("li", tag("b", entry.key), body, class_=_classes(is_detail=entry.is_detail))
@@ -195,11 +183,10 @@ def render_what_to_do(to_do: WhatToDo, *, level: int) -> Markup:
         body = concatenate((tag("p", to_do.fixes.no_fix_sentence), render_rows(to_do.fixes.check)))
     else:
         body = Markup()
-    left_out = (
-        tag("p", f"Shown only with the details: {sentence}", class_=f"quiet {_DETAIL_CLASS}")
-        for sentence in to_do.omitted_fix_sentences()
-    )
-    return concatenate((body, *_warnings(to_do.fixes), *left_out))
+    reasons = [tag("li", sentence) for sentence in to_do.omitted_fix_sentences()]
+    listing = _with_heading(to_do.omitted_heading, tag("ul", *reasons, class_="quiet"), level)
+    left_out = tag("div", listing, class_=_DETAIL_CLASS) if reasons else ""
+    return concatenate((body, *_warnings(to_do.fixes), left_out))
 
 
 def _fix(number: int, fix: Fix, *, is_first: bool, is_detail: bool) -> Markup:
@@ -216,10 +203,8 @@ def _warnings(fixes: Fixes) -> Iterator[Markup]:
     if warnings := fixes.warnings:
         yield tag("p", warnings[0], class_=f"avoid {_SHORT_CLASS}")
     yield from (tag("p", text, class_=f"avoid {_DETAIL_CLASS}") for text in fixes.all_warnings)
-    if fixes.why_no_way_back:
-        yield tag("p", fixes.why_no_way_back, class_="avoid")
-    if fixes.why_no_moves:
-        yield tag("p", fixes.why_no_moves, class_=f"quiet {_DETAIL_CLASS}")
+    yield paragraph(fixes.why_no_way_back, "avoid")
+    yield paragraph(fixes.why_no_moves, f"quiet {_DETAIL_CLASS}")
 
 
 def _next_question(question: NextQuestion) -> Markup:
@@ -239,8 +224,6 @@ def _footer(card: Card, source: str) -> Markup:
         "footer",
         tag("span", f"Read from {source}.") if source else "",
         tag("label", tag("input", type="checkbox"), " Show details"),
-        tag("p", " ".join(card.footer_sentences), class_=_DETAIL_CLASS)
-        if card.footer_sentences
-        else "",
+        paragraph(" ".join(card.footer_sentences), _DETAIL_CLASS),
         class_="quiet",
     )

@@ -10,7 +10,7 @@ from kschedx.base.record import Record, replace
 from kschedx.base.words import format_count, join_few_names
 from kschedx.changes.scenarios.drain.report import DrainRun
 from kschedx.output.render.html.card import render_card, render_what_to_do
-from kschedx.output.render.html.markup import Markup, concatenate, tag
+from kschedx.output.render.html.markup import Markup, concatenate, paragraph, tag
 from kschedx.output.render.html.matrix import render_node_matrix
 from kschedx.output.render.html.page import (
     name_list,
@@ -79,7 +79,8 @@ def _section(item: Section, layout: Layout) -> Markup:
         for block in item.blocks
         if isinstance(block, Drawing) and block.picture is Picture.MATRIX
     )
-    return concatenate((section(name, _note(item.summary), content, level=layout.level), *usage))
+    summary = paragraph(item.summary, "quiet")
+    return concatenate((section(name, summary, content, level=layout.level), *usage))
 
 
 def _block(block: Block, name: str, layout: Layout) -> str:
@@ -95,7 +96,8 @@ def _block(block: Block, name: str, layout: Layout) -> str:
             rows, omitted = block.first(block.max_items and _MAX_ITEMS)
             cells = [[*map(_cell, row)] for row in rows]
             element = table(name or block.columns[0], block.columns, cells, numbers=block.numbers)
-            return concatenate((element, *map(_note, (omitted, *block.footnotes))))
+            notes = (paragraph(note, "quiet") for note in (omitted, *block.footnotes))
+            return concatenate((element, *notes))
         case Timeline():
             return _timeline(block, legend=not layout.has_legend)
         case Drawing():
@@ -109,10 +111,6 @@ def _block(block: Block, name: str, layout: Layout) -> str:
             return _section(block, layout)
         case _:
             assert_never(block)
-
-
-def _note(text: str) -> str:
-    return tag("p", text, class_="quiet") if text else ""
 
 
 def _bullets(bullets: Bullets, limit: int, css_class: str = "") -> str:
@@ -139,7 +137,7 @@ def _timeline(timeline: Timeline, *, legend: bool) -> str:
     lanes = draw_drain(run) if isinstance(run, DrainRun) else draw_rollout(run, legend=legend)
     events = table("Events", ["time", "event", "detail"], timeline.rows(run.timeline[:_MAX_ITEMS]))
     omitted = len(run.timeline[_MAX_ITEMS:])
-    more = _note(f"... {omitted} more events, all in -o json") if omitted else ""
+    more = paragraph(f"... {omitted} more events, all in -o json", "quiet") if omitted else ""
     summary = tag("summary", format_count(len(run.timeline), "event"))
     return concatenate((lanes, tag("details", summary, events, more)))
 

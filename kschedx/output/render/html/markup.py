@@ -36,6 +36,11 @@ def tag(name: str, /, *content: str, **attributes: _AttributeValue) -> Markup:
     return Markup(f"<{name}{attribute_text}>{concatenate(content)}</{name}>")
 
 
+def paragraph(text: str, css_class: str = "") -> Markup:
+    """Build a paragraph; nothing if the text is empty."""
+    return tag("p", text, class_=css_class) if text else Markup()
+
+
 def concatenate(content: Iterable[str]) -> Markup:
     """Concatenate pieces of content, escaping those that are plain text."""
     return Markup("".join(map(_escape, content)))

@@ -2,10 +2,11 @@
 
 from typing import Final
 
-from kschedx.output.render.html.check import render_check
+from kschedx.output.render.html.check import render_problems
 from kschedx.output.render.html.details import MAX_CARDS, Layout, render_sections
 from kschedx.output.render.html.page import page
 from kschedx.output.reports.cards.card import Card
+from kschedx.output.reports.cards.check import check_card, check_details
 from kschedx.output.reports.cards.drain import drain_card, drain_details
 from kschedx.output.reports.cards.pod_groups import (
     group_card,
@@ -42,8 +43,6 @@ def render_html(report: object, source: str = "") -> str:
 
     `source` names the input for the footer, such as "context prod" or "cluster.json".
     """
-    if isinstance(report, CheckReport):
-        return render_check(report, source)
     title = ""
     max_names = _MAX_NODE_NAMES
     if isinstance(report, RolloutReport | DrainReport):
@@ -57,7 +56,8 @@ def render_html(report: object, source: str = "") -> str:
             max_names //= _ROWS_PER_EXPLANATION * min(count, MAX_CARDS)
     card = card_with_details(report)
     details = render_sections(card.details, Layout(max_names=max_names))
-    return page(card, details, source=source, title=title)
+    problems = render_problems(report) if isinstance(report, CheckReport) else ""
+    return page(card, problems, details, source=source, title=title)
 
 
 def card_with_details(report: object) -> Card:
@@ -79,6 +79,8 @@ def card_with_details(report: object) -> Card:
             card, details = drain_card(report), drain_details(report)
         case WhatIfReport():
             card, details = what_if_card(report), what_if_details(report)
+        case CheckReport():
+            card, details = check_card(report), check_details(report)
         case _:
             raise NotImplementedError(type(report).__name__)
     return card.with_details(details)

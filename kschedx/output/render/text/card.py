@@ -199,9 +199,7 @@ def _write_table(page: Page, table: EffectTable) -> None:
     for line in lines:
         _write_table_line(page, line, widths)
     if not page.style.details:
-        for (
-            sentence
-        ) in table.hidden_line_summaries:  # these sum up the workloads that only --details lists
+        for sentence in table.hidden_line_summaries:  # on the workloads that --details lists
             page.write_prose(sentence, indent=2)
 
 
@@ -327,7 +325,7 @@ def write_what_to_do(page: Page, to_do: WhatToDo) -> None:
 def _write_left_out(page: Page, to_do: WhatToDo) -> None:
     """Write for --details why some fixes are not in the short answer, or were not found."""
     if sentences := list(to_do.omitted_fix_sentences()):
-        page.heading("Not on the card")
+        page.heading(to_do.omitted_heading)
     for sentence in sentences:
         page.write_prose(sentence, indent=2, prefix="- ")
     if to_do.fixes.why_no_moves:

@@ -16,28 +16,30 @@ from rich.cells import cell_len
 
 from kschedx.base.words import as_sentence, join_few_names, join_names
 from kschedx.changes.verdicts.assumption import summary_rows
-from kschedx.findings.findings import Severity
 from kschedx.model.snapshot.field_path import ManifestField
-from kschedx.output.render import tones
 from kschedx.output.render.text.card import (
     shorten_to_one_screen,
     source_sentence,
     write_below_verdict,
     write_footer,
 )
+from kschedx.output.render.text.details import write_section
 from kschedx.output.render.text.page import PIPE_WIDTH, Page, Style, wrap
 from kschedx.output.reports.cards.check import (
-    all_notes,
+    SEVERITY_TONES,
+    affected_objects,
+    check_card,
+    check_details,
     group_similar_notes,
+    notes_section,
     problem_card,
     summary_card,
+    template_note,
 )
-from kschedx.output.reports.check import Affected, CheckReport, Coverage, Problem
+from kschedx.output.reports.check import CheckReport, Problem
 from kschedx.rows.row import Label
 
 _MIN_GUTTER: Final = 2
-_MAX_OBJECTS_OF_NOTE: Final = 5
-"""The number of objects that a problem of severity "note" lists without --details."""
 _MAX_PROBLEMS_OF_AUDIT: Final = 20
 """The number of problems that `check --all` lists without --details. They fit two screens."""
 
@@ -50,35 +52,30 @@ def render_check(report: CheckReport, style: Style, *, verbose: bool = False) ->
     written, unless `verbose` or --details is set.
     """
     page = Page(style)
-    tone = tones.check_headline_tone(report)
+    card = check_card(report)
     shows_everything = verbose or style.details
     if not report.findings and not shows_everything:
-        _write_clean_pass(page, report, tone)
+        _write_clean_pass(page, report, card.tone)
         return page.text()
     if report.is_audit and not style.details:
         _write_audit(page, report.problems)
     else:
         _write_problems(page, report.problems)
-    _write_notes(page, report, shows_everything=shows_everything)
-    if style.details and report.coverage and report.coverage.parts:
-        _write_repository_parts(page, report.coverage)
-    page.write_prose(
-        " ".join((report.message, *map(as_sentence, report.omission_notes))), style=tone
-    )
-    scheduler_sentence = f"Simulated with {report.scheduler_name}."
-    if verbose and not style.details:  # with --details, the footer has this sentence
-        page.write_prose(scheduler_sentence, style="quiet")
-    write_footer(page, [scheduler_sentence])
+    notes = notes_section(report, shows_everything=shows_everything)
+    for section in card.with_details(check_details(report) if style.details else [notes]).details:
+        write_section(page, section)
+        page.blank_line()
+    page.write_prose(f"{card.verdict} {card.outlook}", style=card.tone)
+    if verbose and not style.details:  # with --details, the footer has these sentences
+        page.write_prose(" ".join(card.footer_sentences), style="quiet")
+    write_footer(page, card.footer_sentences)
     return page.text()
 
 
 def _write_problems(page: Page, problems: Iterable[Problem]) -> None:
     """Write all problems. Without --details, several similar notes share one headline."""
-    groups: Iterable[Sequence[Problem]]
-    groups = (
-        [[problem] for problem in problems] if page.style.details else group_similar_notes(problems)
-    )
-    for group in groups:
+    alone = ([problem] for problem in problems)
+    for group in alone if page.style.details else group_similar_notes(problems):
         if len(group) > 1:
             card = summary_card(group)
             _write_headline(page, group[0], card.verdict)
@@ -107,34 +104,6 @@ def _write_audit(page: Page, problems: Sequence[Problem]) -> None:
 def _has_card_in_audit(problem: Problem) -> bool:
     """Return whether the short list shows what to do about a problem or a doubt."""
     return bool(problem.fixes) or any(row.label is Label.CHECK for row in problem.rows)
-
-
-def _write_notes(page: Page, report: CheckReport, *, shows_everything: bool) -> None:
-    """Write the lines that begin with "note:".
-
-    `shows_everything` adds the minor notes, the assumptions, and the findings that the manifests of
-    --base have too.
-    """
-    if shows_everything:
-        notes = list(all_notes(report))
-    else:
-        notes = [note for note in report.notes if note not in report.minor_notes]
-        unread = [assumption for assumption in report.assumptions if assumption.is_unread]
-        notes += [f"it assumes {row.text}" for row in summary_rows(unread)]
-    for note in notes:
-        page.write_prose(note, prefix="note: ")
-    if notes:
-        page.blank_line()
-
-
-def _write_repository_parts(page: Page, coverage: Coverage) -> None:
-    """Write whether each kustomization, chart, helmfile, release and application was checked."""
-    page.write_prose(coverage.totals, style="headline")
-    width = max(len(part.state) for part in coverage.parts)
-    for part in coverage.parts:
-        text = f"{part}: {part.reason}" if part.reason else str(part)
-        page.write_prose(text, prefix=f"  {part.state:<{width}}  ")
-    page.blank_line()
 
 
 def _write_clean_pass(page: Page, report: CheckReport, tone: str) -> None:
@@ -174,17 +143,16 @@ def _write_problem(page: Page, problem: Problem) -> None:
         page, field, problem.label, gutter
     )
     _write_headline(page, problem, problem.headline if is_label_in_excerpt else problem.message)
-    if len(problem.objects) > 1:
-        is_shortened = problem.severity is Severity.NOTE and not page.style.details
-        shown = problem.objects[:_MAX_OBJECTS_OF_NOTE] if is_shortened else problem.objects
+    objects = affected_objects(problem)
+    if objects.items:
+        shown, omitted = objects.first(None if page.style.details else objects.max_items)
         _write_objects(page, shown, gutter)
-        if omitted_count := len(problem.objects) - len(shown):
-            page.write_prose(f"and {omitted_count} more", style="quiet", indent=gutter + 4)
+        page.write_prose(omitted, style="quiet", indent=gutter + 4)
     elif problem.position:
         page.write_unwrapped(f"--> {problem.position}", style="quiet", indent=gutter)
     if field is not None:
         label = problem.label if is_label_in_excerpt else ""
-        _write_excerpt(page, field, label, gutter, tones.BY_SEVERITY[problem.severity])
+        _write_excerpt(page, field, label, gutter, SEVERITY_TONES[problem.severity])
     card = problem_card(problem)
     write_below_verdict(
         page, card if page.style.details else shorten_to_one_screen(card, page.style)
@@ -198,26 +166,23 @@ def _write_headline(page: Page, problem: Problem, headline: str) -> None:
     first_line, *later_lines = wrap(
         f"{prefix}: {page.shorten_node_names(headline)}", width, later=" " * (_MIN_GUTTER + 2)
     )
-    tone = tones.BY_SEVERITY[problem.severity]
+    tone = SEVERITY_TONES[problem.severity]
     page.write_parts((prefix, tone), (first_line.removeprefix(prefix), "headline"), indent=0)
     for line in later_lines:
         page.write_unwrapped(line, style="headline", indent=0)
 
 
-def _write_objects(page: Page, objects: Iterable[Affected], gutter: int) -> None:
+def _write_objects(page: Page, objects: Iterable[tuple[str, str, str]], gutter: int) -> None:
     """Write the position and the name of each object, and what the problem does to the object."""
-    for affected in objects:
-        pointer = f"--> {affected.position}  " if affected.position else "--> "
-        name = str(affected.object)
-        is_named_after_file = affected.place and affected.object.name == affected.place.file
-        if is_named_after_file:  # the position has the name already
+    for position, name, effect in objects:
+        pointer = f"--> {position}  " if position else "--> "
+        if not name:
             pointer = pointer.rstrip()
-            name = ""
-        effect_fits = gutter + cell_len(f"{pointer}{name}  {affected.effect}") <= page.width
-        effect = f"  {affected.effect}" if effect_fits else ""
-        page.write_parts((pointer, "quiet"), (name, "name"), (effect, ""), indent=gutter)
+        effect_fits = gutter + cell_len(f"{pointer}{name}  {effect}") <= page.width
+        beside = f"  {effect}" if effect_fits else ""
+        page.write_parts((pointer, "quiet"), (name, "name"), (beside, ""), indent=gutter)
         if not effect_fits:
-            page.write_prose(affected.effect, indent=gutter + 4)
+            page.write_prose(effect, indent=gutter + 4)
 
 
 def _label_fits_beside(page: Page, field: ManifestField, label: str, gutter: int) -> bool:
@@ -234,8 +199,8 @@ def _write_excerpt(page: Page, field: ManifestField, label: str, gutter: int, to
         margin = f"{number or '':>{gutter}} |"
         page.write_parts((margin, "quiet"), (f" {text}".rstrip(), style), indent=0)
 
-    if field.template:
-        page.write_unwrapped(f"rendered from {field.template}", style="quiet", indent=gutter + 4)
+    if note := template_note(field):
+        page.write_unwrapped(note, style="quiet", indent=gutter + 4)
     write()
     write(f"{field.text_before}{field.text}{field.text_after}", number=field.line)
     carets = " " * cell_len(field.text_before) + "^" * cell_len(field.text)

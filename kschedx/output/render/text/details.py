@@ -26,10 +26,11 @@ if TYPE_CHECKING:  # a short answer without colours does not load them
     from rich.text import Text
 
 
-def render_with_details(card: Card, style: Style) -> str:
-    """Render a card as text, and any details that it has between it and its footer."""
-    if card.details:  # they have the whole timeline, so the card's short one is dropped
-        card = replace(card, timeline=())
+def render_with_details(card: Card, details: Iterable[Section], style: Style) -> str:
+    """Render a card as text, and with --details these sections between it and its footer."""
+    if not style.details:
+        return render_card(card, style)
+    card = replace(card.with_details(details), timeline=())  # the details have the whole timeline
     return render_card(card, style, lambda page: write_sections(page, card.details))
 
 
@@ -37,7 +38,9 @@ def write_sections(page: Page, sections: Iterable[Section]) -> None:
     """Write each section after an empty line."""
     for section in sections:
         if not (section.is_empty or section.is_page_only):
-            _write_section(page, _cut_to_height(section, page))
+            if section.heading or not isinstance(section.blocks[0], WhatToDo | OtherCauses):
+                page.blank_line()  # those two bring their own gap
+            write_section(page, _cut_to_height(section, page))
 
 
 def _cut_to_height(section: Section, page: Page) -> Section:
@@ -51,21 +54,19 @@ def _cut_to_height(section: Section, page: Page) -> Section:
         ]
         # Rows wrap, so the only way to learn the height is to write the section to a scratch page.
         scratch_page = Page(page.style)
-        _write_section(scratch_page, replace(section, blocks=blocks))
+        write_section(scratch_page, replace(section, blocks=blocks))
         if scratch_page.text().strip().count("\n") < section.max_lines:
             break
     return replace(section, blocks=blocks)
 
 
-def _write_section(page: Page, section: Section) -> None:
+def write_section(page: Page, section: Section) -> None:
+    """Write the heading and the blocks of a section, without an empty line before them."""
     if section.summary or section.tone:
-        page.blank_line()
         heading = _styled(section.heading, section.tone or "heading")
         page.write(heading.append(f"  {section.summary}".rstrip(), style="quiet"))
-    elif section.heading:
-        page.heading(section.heading)
-    elif not isinstance(section.blocks[0], WhatToDo | OtherCauses):  # these bring their own gap
-        page.blank_line()
+    else:
+        page.write_prose(section.heading, style="heading")
     for block in section.blocks:
         _write_block(page, block)
 
@@ -99,7 +100,7 @@ def _write_block(page: Page, block: Block) -> None:
 def _write_lines(page: Page, block: Paragraphs | Bullets) -> None:
     if isinstance(block, Bullets):
         for text in block.texts(block.max_items):
-            page.write_prose(text, indent=2, prefix="- ")
+            page.write_prose(text, prefix=block.prefix or "  - ")
     elif any(line.label for line in block.items):
         page.paragraphs((line.label, line.text) for line in block.items)
     else:

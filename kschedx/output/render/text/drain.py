@@ -9,6 +9,4 @@ from kschedx.output.reports.drain import DrainReport
 def render_drain(report: DrainReport, style: Style) -> str:
     """Render the card, and with --details the timeline and the budgets."""
     card = drain_card(report, details=style.details)
-    return render_with_details(
-        card.with_details(drain_details(report) if style.details else ()), style
-    )
+    return render_with_details(card, drain_details(report), style)

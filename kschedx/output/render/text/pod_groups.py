@@ -13,15 +13,10 @@ from kschedx.output.reports.pod_groups import PodGroupReport, QueueReport
 
 def render_group(report: PodGroupReport, style: Style) -> str:
     """Render the card, and with --details why each pod waits."""
-    card = group_card(report)
-    return render_with_details(
-        card.with_details(group_details(report) if style.details else ()), style
-    )
+    return render_with_details(group_card(report), group_details(report), style)
 
 
 def render_queue(report: QueueReport, style: Style) -> str:
     """Render the card, and with --details the queue's resources."""
     card = queue_card(report, details=style.details)
-    return render_with_details(
-        card.with_details(queue_details(report) if style.details else ()), style
-    )
+    return render_with_details(card, queue_details(report), style)

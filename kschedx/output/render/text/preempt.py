@@ -8,7 +8,4 @@ from kschedx.output.reports.preempt import PreemptReport
 
 def render_preempt(report: PreemptReport, style: Style) -> str:
     """Render the card, and with --details the scheduler's steps."""
-    card = preempt_card(report)
-    return render_with_details(
-        card.with_details(preempt_details(report) if style.details else ()), style
-    )
+    return render_with_details(preempt_card(report), preempt_details(report), style)

@@ -14,9 +14,5 @@ from kschedx.output.reports.upgrade import RolloutList, RolloutReport
 def render_upgrade(report: RolloutReport | RolloutList, style: Style) -> str:
     """Render the card of one rollout or of several, and with --details the evidence."""
     if isinstance(report, RolloutList):
-        card = rollout_list_card(report, details=style.details)
-        details = rollout_list_details(report)
-    else:
-        card = rollout_card(report)
-        details = rollout_details(report)
-    return render_with_details(card.with_details(details if style.details else ()), style)
+        return render_with_details(rollout_list_card(report), rollout_list_details(report), style)
+    return render_with_details(rollout_card(report), rollout_details(report), style)

@@ -9,6 +9,4 @@ from kschedx.output.reports.what_if import WhatIfReport
 def render_what_if(report: WhatIfReport, style: Style) -> str:
     """Render the card, and with --details the outcome of each command."""
     card = what_if_card(report, details=style.details)
-    return render_with_details(
-        card.with_details(what_if_details(report) if style.details else ()), style
-    )
+    return render_with_details(card, what_if_details(report), style)

@@ -18,8 +18,8 @@ def render_why(report: WhyReport, style: Style) -> str:
     if not (style.details or has_node_results):
         return render_card(card, style)
     # Imported late, so that a short answer starts fast.
-    from kschedx.output.render.text.details import render_with_details
+    from kschedx.output.render.text.details import write_sections
     from kschedx.output.reports.cards.why_details import asked_node_details, why_details
 
     details = why_details(report) if style.details else asked_node_details(report)
-    return render_with_details(card.with_details(details), style)
+    return render_card(card, style, lambda page: write_sections(page, details))

@@ -10,7 +10,7 @@ blocks, such as paragraphs, bullets, tables and timelines. A format only lays th
 
 import enum
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, ClassVar
 
 from kschedx.advice.fix import Fix
 from kschedx.advice.fixes import Fixes
@@ -88,6 +88,8 @@ class WhatToDo(Record):
     """Whether a shortened fix keeps its command even if that needs several rows of notes."""
     keeps_diffs: bool = True
     """Whether a fix that is shown in full has its diff, although its commands make that change."""
+
+    omitted_heading: ClassVar = "Not on the card"
 
     def omitted_fix_sentences(self) -> Iterator[str]:
         """Yield a sentence for each fix that the short answer omits, with the rule behind that."""
@@ -213,6 +215,9 @@ class Listing[Item](Record):
 class Bullets(Listing[Line]):
     """A list, which may also be the cell of a table."""
 
+    prefix: str = ""
+    """What a terminal writes in place of each bullet, such as "note: "; usually empty."""
+
     def texts(self, limit: int | None) -> list[str]:
         """Return the texts of the first `limit` bullets, and then the note on any others."""
         lines, omitted = self.first(limit)
@@ -305,7 +310,7 @@ class Section(Record, kw_only=True):
     max_lines: int | None = None
     """The height on a terminal, to which the rows of a table are cut; None for any."""
     is_page_only: bool = False
-    """Whether a terminal skips the section, because its other lines have the gist already."""
+    """Whether a terminal skips this drawing, because another of its drawings says the same."""
 
     @property
     def is_empty(self) -> bool:

@@ -1,4 +1,4 @@
-"""Builds the card of one problem that `kschedx check` has found.
+"""Builds the cards of `kschedx check`: one for the whole result, and one for each problem.
 
 A "card" is an answer as people read it: a verdict, labelled facts, and fixes. A "problem" is one
 cause with all the objects that it affects. Its severity is error, warning or note. Many similar
@@ -9,23 +9,76 @@ from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 
 from kschedx.advice.fixes import Fixes
-from kschedx.base.words import join_few_names
-from kschedx.changes.verdicts.assumption import assumption_rows
+from kschedx.base.words import as_sentence, join_few_names
+from kschedx.changes.verdicts.assumption import assumption_rows, summary_rows
+from kschedx.changes.verdicts.risk import Verdict
 from kschedx.findings.findings import Severity
-from kschedx.output.reports.cards.card import Card, Tone, WhatToDo
+from kschedx.model.snapshot.field_path import ManifestField
+from kschedx.output.reports.cards.card import (
+    Bullets,
+    Card,
+    Line,
+    Listing,
+    Section,
+    Table,
+    Tone,
+    WhatToDo,
+    section,
+)
 from kschedx.output.reports.check import CheckReport, Problem
 from kschedx.rows.row import Label
 
-_TONES: Final = {
+SEVERITY_TONES: Final = {
     Severity.ERROR: Tone.WRONG,
     Severity.WARNING: Tone.WAITS,
-    Severity.NOTE: Tone.NEUTRAL,
+    Severity.NOTE: Tone.QUIET,
 }
-
-
 _MIN_NOTES_IN_SUMMARY: Final = 3
 """The smallest number of similar notes that are summed up in one line."""
 _MAX_REMEDIES_IN_SUMMARY: Final = 3
+_MAX_OBJECTS_OF_NOTE: Final = 5
+"""The number of objects that a problem of severity "note" lists without --details."""
+
+
+def check_card(report: CheckReport) -> Card:
+    """Return the card of the whole result. A pass with a verdict other than OK is neutral."""
+    tone = Tone.RIGHT if report.assessment.verdict is Verdict.OK else Tone.NEUTRAL
+    return Card(
+        verdict=report.message,
+        tone=Tone.WRONG if report.failed else tone,
+        outlook=" ".join(map(as_sentence, report.omission_notes)),
+        footer_sentences=(f"Simulated with {report.scheduler_name}.",),
+    )
+
+
+def check_details(report: CheckReport) -> Iterator[Section]:
+    """Yield all notes, and whether each kustomization, chart and other part was checked."""
+    yield notes_section(report, shows_everything=True)
+    if report.coverage is not None:
+        rows = [
+            (part.state, f"{part}: {part.reason}" if part.reason else str(part))
+            for part in report.coverage.parts
+        ]
+        table = Table(rows, columns=["state", "part"], needs_header=False)
+        yield section(table, heading=report.coverage.totals)
+
+
+def notes_section(report: CheckReport, *, shows_everything: bool) -> Section:
+    """Return the notes on the whole check.
+
+    `shows_everything` adds the minor notes, the assumptions, and the findings that the manifests of
+    --base have too.
+    """
+    if shows_everything:
+        notes = list(report.notes)
+        assumed = assumption_rows(report.assumptions)
+    else:
+        notes = [note for note in report.notes if note not in report.minor_notes]
+        assumed = summary_rows([item for item in report.assumptions if item.is_unread])
+    notes += (f"it assumes {row.text}" for row in assumed)
+    if shows_everything:
+        notes += (f"as in the base, {message}" for message in report.base_finding_messages)
+    return section(Bullets([Line(note) for note in notes], prefix="note: "), name="Notes")
 
 
 def group_similar_notes(problems: Iterable[Problem]) -> Iterator[Sequence[Problem]]:
@@ -71,9 +124,10 @@ def problem_card(problem: Problem) -> Card:
 
         items = fixes_for_unrendered(commands, problem.fixes)
     fixes = Fixes(items, rejected=problem.rejected_fixes)
+    is_note = problem.severity is Severity.NOTE
     return Card(
         verdict=problem.message,
-        tone=_TONES[problem.severity],
+        tone=Tone.NEUTRAL if is_note else SEVERITY_TONES[problem.severity],
         rows=problem.rows,
         effect_table=problem.assessment.effect_table(problem.effects),
         outlook=problem.outlook,
@@ -81,8 +135,16 @@ def problem_card(problem: Problem) -> Card:
     )
 
 
-def all_notes(report: CheckReport) -> Iterator[str]:
-    """Yield the notes for --details and for a page, with the assumptions and the old findings."""
-    yield from report.notes
-    yield from (f"it assumes {row.text}" for row in assumption_rows(report.assumptions))
-    yield from (f"as in the base, {message}" for message in report.base_finding_messages)
+def affected_objects(problem: Problem) -> Listing[tuple[str, str, str]]:
+    """Return each object's position, its name and the effect on it; nothing for a single object."""
+    rows = []
+    for affected in problem.objects if len(problem.objects) > 1 else ():
+        is_named_after_file = affected.place and affected.object.name == affected.place.file
+        name = "" if is_named_after_file else str(affected.object)  # the position has the name
+        rows.append((affected.position, name, affected.effect))
+    return Listing(rows, _MAX_OBJECTS_OF_NOTE if problem.severity is Severity.NOTE else None)
+
+
+def template_note(field: ManifestField) -> str:
+    """Return from which template the faulty line was rendered; empty for a plain manifest."""
+    return f"rendered from {field.template}" if field.template else ""

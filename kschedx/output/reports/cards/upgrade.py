@@ -11,8 +11,9 @@ from typing import Final
 
 from kschedx.advice.edits.deletions import RecreatePods
 from kschedx.advice.fixes import Fixes
-from kschedx.base.words import format_count, inflect, join_all, join_few_names
-from kschedx.changes.scenarios.rollout.report import PolicyOutcome
+from kschedx.base.record import replace
+from kschedx.base.words import format_count, inflect, join_all, join_few_names, join_names
+from kschedx.changes.scenarios.rollout.report import PolicyOutcome, TimelineEntry
 from kschedx.changes.verdicts.assessment import if_doubts_are_harmless
 from kschedx.changes.verdicts.risk import ChangeOutcome
 from kschedx.model.cluster.clock import format_duration, format_time
@@ -41,6 +42,7 @@ from kschedx.rows.row import Label, Row, in_label_order
 
 _MAX_ENTRIES: Final = 8
 _MAX_EVENTS: Final = 40
+_MAX_EVENTS_WITH_FIX: Final = 8
 _OUTCOME_TONES: Final = {RolloutOutcome.DEADLOCK: Tone.WRONG, RolloutOutcome.COMPLETES: Tone.RIGHT}
 
 
@@ -78,7 +80,15 @@ def _what_to_do(report: RolloutReport) -> WhatToDo:
     heading = "What to do before the rollout" if is_beforehand else "What to do"
     fixes = Fixes(report.fixes, report.avoid, report.rejected_fixes, check=report.check_rows)
     # The lack of a fix is mentioned only if the rollout gets stuck, so one was searched for.
-    return WhatToDo(fixes, heading, is_fix_needed=report.searched_for_fixes)
+    to_do = WhatToDo(fixes, heading, is_fix_needed=report.searched_for_fixes)
+    return without_failed_edits(to_do, report)
+
+
+def without_failed_edits(to_do: WhatToDo, report: RolloutReport) -> WhatToDo:
+    """Drop the rejected fixes that the rollout's details list with a more exact reason."""
+    failed = {edit.message for edit in report.failed_edits}
+    rejected = tuple(fix for fix in to_do.fixes.rejected if fix.message not in failed)
+    return replace(to_do, fixes=replace(to_do.fixes, rejected=rejected))
 
 
 def _describe_duration(report: RolloutReport) -> Iterator[str]:
@@ -101,15 +111,11 @@ def rollout_details(report: RolloutReport, proof: str = "") -> Iterator[Section]
     timeline = Timeline(run, run.timeline, _MAX_EVENTS, format_time)
     yield section(timeline, Bullets([*ending.values()]), heading=report.title, name="What happens")
     if report.best is not None:  # the problem depends on timing, and this run is without it
-        events = report.differing_best_case_events()
+        events = report.differing_events(report.best)
         timeline = Timeline(report.best, events, _MAX_EVENTS, format_time)
         yield section(timeline, heading=report.best_case_heading)
-    # A script numbers its fixes in its own way.
-    for number, fixed_run in enumerate(() if proof else report.with_fixes, start=1):
-        if fixed_run != run:  # a fix that is not simulated has the run without it
-            timeline = Timeline(fixed_run, fixed_run.timeline, _MAX_EVENTS, format_time)
-            name = f"What happens with fix {number}"
-            yield Section(name=name, blocks=[timeline], is_page_only=True)
+    if not proof:  # a script numbers its fixes in its own way
+        yield from _timelines_with_fixes(report)
     if report.policies:
         yield _policy_section(report.policies)
     failed_edits = [
@@ -118,6 +124,19 @@ def rollout_details(report: RolloutReport, proof: str = "") -> Iterator[Section]
     ]
     yield section(Bullets(failed_edits), heading="What would not help (each simulated)")
     yield method_section(report.assumptions, report.search_summary, proof)
+
+
+def _timelines_with_fixes(report: RolloutReport) -> Iterator[Section]:
+    """Yield how each fix changes the course of the rollout. Fixes that agree share a section."""
+    numbers_by_events: dict[tuple[TimelineEntry, ...], list[int]] = {}
+    for number, run in enumerate(report.with_fixes, start=1):
+        if run.timeline != report.worst.timeline:
+            numbers_by_events.setdefault(run.timeline, []).append(number)
+    for numbers in numbers_by_events.values():
+        run = report.with_fixes[numbers[0] - 1]
+        timeline = Timeline(run, report.differing_events(run), _MAX_EVENTS_WITH_FIX, format_time)
+        fixes = join_names(list(map(str, numbers)), "or")
+        yield section(timeline, heading=f"What happens with fix {fixes}")
 
 
 def _policy_section(policies: Sequence[PolicyOutcome]) -> Section:
@@ -143,9 +162,9 @@ def _outcome_cell(outcome: ChangeOutcome | None) -> Line:
     return Line(word.value, tone=_OUTCOME_TONES.get(word, Tone.WAITS))
 
 
-def rollout_list_card(report: RolloutList, *, details: bool = False) -> Card:
-    """Return the card of several rollouts. `details` stands for --details."""
-    entries, more_entries = _list_entries(report, details=details)
+def rollout_list_card(report: RolloutList) -> Card:
+    """Return the card of several rollouts."""
+    entries, more_entries = _list_entries(report)
     if report.together:
         table = report.assessment.effect_table(report.effects)
     else:
@@ -169,21 +188,21 @@ def rollout_list_card(report: RolloutList, *, details: bool = False) -> Card:
     )
 
 
-def _list_entries(report: RolloutList, *, details: bool) -> tuple[tuple[CardEntry, ...], str]:
-    """Return the entries of the list, and a line that counts the rollouts without an entry.
+def _list_entries(report: RolloutList) -> tuple[tuple[CardEntry, ...], str]:
+    """Return the entries of the list, and a line that counts those that only --details shows.
 
-    Without `details`, the rollouts that have nothing to report share the last entry.
+    The rollouts that have nothing to report share the last entry.
     """
-    uneventful = (
-        [] if details else [rollout for rollout in report.rollouts if rollout.is_uneventful]
-    )
-    notable = [rollout for rollout in report.rollouts if details or not rollout.is_uneventful]
-    shown = notable if details else notable[:_MAX_ENTRIES]
-    entries = [_entry(rollout, _entry_key(rollout, report), details=details) for rollout in shown]
+    uneventful = [rollout for rollout in report.rollouts if rollout.is_uneventful]
+    notable = [rollout for rollout in report.rollouts if not rollout.is_uneventful]
+    entries = [
+        _entry(rollout, _entry_key(rollout, report), is_detail=index >= _MAX_ENTRIES)
+        for index, rollout in enumerate(notable)
+    ]
     if uneventful:
         names = join_few_names([str(rollout.workload) for rollout in uneventful])
         entries.append(CardEntry(_entry_key(uneventful[0], report), names))
-    omitted_counts = Counter(_entry_key(rollout, report) for rollout in notable[len(shown) :])
+    omitted_counts = Counter(entry.key for entry in entries if entry.is_detail)
     omitted = join_all([f"{count} {key}" for key, count in omitted_counts.items()])
     return tuple(entries), f"Not listed, with a cause or harm: {omitted}" if omitted else ""
 
@@ -213,14 +232,11 @@ def _entry_key(rollout: RolloutSummary, report: RolloutList) -> str:
     return RolloutOutcome.of(rollout.outcome) if report.together else rollout.assessment.verdict
 
 
-def _entry(rollout: RolloutSummary, key: str, *, details: bool) -> CardEntry:
+def _entry(rollout: RolloutSummary, key: str, *, is_detail: bool) -> CardEntry:
     title = ": ".join(filter(None, (str(rollout.workload), rollout.cause)))
     if rollout.cause.startswith(f"{rollout.workload} "):  # do not name the workload twice
         title = rollout.cause
-    may_get_stuck = rollout.outcome.is_problem
-    step = f"step {rollout.step} of {rollout.steps}: " if may_get_stuck else ""
-    text = f"{step}{rollout.details}" if details else ""
-    return CardEntry(key, title, text, rollout.rows)
+    return CardEntry(key, title, rows=rollout.rows, is_detail=is_detail)
 
 
 def _describe_added_node(report: RolloutList) -> Iterator[str]:
@@ -238,14 +254,13 @@ def _describe_added_node(report: RolloutList) -> Iterator[str]:
 
 
 def rollout_list_details(report: RolloutList) -> Iterator[Section]:
-    """Yield a row for each rollout, which added node helps, and the assumptions."""
+    """Yield how each rollout ends, without the card's causes, which node helps, and the method."""
     rows = []
     for rollout in report.rollouts:
-        step = f"{rollout.step}/{rollout.steps}" if rollout.outcome.is_problem else ""
-        outcome = _outcome_cell(rollout.outcome)
-        rows.append((str(rollout.workload), outcome, step, rollout.cause, rollout.details))
-    table = Table(rows, columns=["workload", "outcome", "step", "why", "details"])
-    yield Section(name="Workloads", blocks=[table], is_page_only=True)  # the entries have it
+        step = f"step {rollout.step} of {rollout.steps}: " if rollout.outcome.is_problem else ""
+        rows.append((str(rollout.workload), _outcome_cell(rollout.outcome), step + rollout.details))
+    table = Table(rows, columns=["workload", "outcome", "details"], is_last_optional=True)
+    yield section(table, name="Workloads")
     helped = [
         Line(f"{added_node}: {format_count(count, 'rollout') if count else 'none'}")
         for added_node, count in report.room.items()

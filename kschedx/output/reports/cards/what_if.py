@@ -13,7 +13,7 @@ from kschedx.output.reports.cards.card import Card, Section, WhatToDo, bullets, 
 from kschedx.output.reports.cards.drain import drain_card, drain_details
 from kschedx.output.reports.cards.fragile import fragile_entries
 from kschedx.output.reports.cards.simulation import method_section, tone_of
-from kschedx.output.reports.cards.upgrade import rollout_card, rollout_details
+from kschedx.output.reports.cards.upgrade import rollout_card, rollout_details, without_failed_edits
 from kschedx.output.reports.what_if import NodeCaseList, ScriptReport, WhatIfReport
 from kschedx.rows.effects import effect_table
 
@@ -54,11 +54,10 @@ def _with_timeline(card: Card, report: ScriptReport, *, details: bool) -> Card:
     # For the same fixes, the inner card's section says more, such as which changes to avoid.
     inner_to_do = inner_card.what_to_do
     has_same_fixes = inner_to_do and inner_to_do.fixes.items == report.fixes
-    return replace(
-        card,
-        timeline=inner_card.timeline,
-        what_to_do=inner_to_do if has_same_fixes else card.what_to_do,
-    )
+    to_do = inner_to_do if has_same_fixes else card.what_to_do
+    if to_do and report.rollout is not None:
+        to_do = without_failed_edits(to_do, report.rollout)
+    return replace(card, timeline=inner_card.timeline, what_to_do=to_do)
 
 
 def what_if_details(report: WhatIfReport) -> Iterator[Section]:

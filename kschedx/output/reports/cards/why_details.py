@@ -61,15 +61,16 @@ def why_details(report: WhyReport) -> Iterator[Section]:
     other_reports = (*also_reported.items[MAX_ALSO_REPORTED:], *also_reported.earlier)
     yield section(bullets(item.text for item in other_reports), heading="Other reports")
     proofs = {id(item): f"/explanations/{index}" for index, item in enumerate(report.explanations)}
+    named = report.workload_in_verdict
     if report.node is not None:
         yield from asked_node_details(report)
     else:
         for subject in (report.admission, report.featured_explanation, report.shown_workload):
             if subject is not None:
-                yield from explanation_details(subject, proofs.get(id(subject), ""))
+                yield from explanation_details(subject, proofs.get(id(subject), ""), named)
     causes = []
     for card, subject in other_cards(report):
-        details = explanation_details(subject, proofs.get(id(subject), ""))
+        details = explanation_details(subject, proofs.get(id(subject), ""), named)
         pods = [pod.key for pod in subject.pods] if isinstance(subject, Explanation) else []
         causes.append(OtherCause(card.with_details(details), pods))
     yield section(OtherCauses(causes), name="In detail")
@@ -88,17 +89,20 @@ def asked_node_details(report: WhyReport) -> Iterator[Section]:
         yield from _causes_after_fix(featured)
 
 
-def explanation_details(subject: AnyExplanation, proof: str) -> Iterator[Section]:
-    """Yield what a card leaves out about a job that waits for Kueue, a workload, or a pod."""
+def explanation_details(subject: AnyExplanation, proof: str, named: str = "") -> Iterator[Section]:
+    """Yield what a card leaves out about a job that waits for Kueue, a workload, or a pod.
+
+    `named` is the workload that the answer's verdict names, which is not repeated.
+    """
     if isinstance(subject, AdmissionExplanation):
         yield section(labelled(subject.detail_paragraphs), name="Kueue")
     elif isinstance(subject, ExplainedWorkload):
         yield section(labelled(workload_details(subject)), name=f"{subject.kind} {subject.name}")
     else:
-        yield from _pod_details(subject, proof)
+        yield from _pod_details(subject, proof, named)
 
 
-def _pod_details(pod: Explanation, proof: str) -> Iterator[Section]:
+def _pod_details(pod: Explanation, proof: str, named: str) -> Iterator[Section]:
     if pod.funnel:
         yield Section(
             name=format_count(pod.node_count, "node"),
@@ -108,7 +112,7 @@ def _pod_details(pod: Explanation, proof: str) -> Iterator[Section]:
     if pod.closest is not None:
         yield section(Drawing(Picture.CLOSEST_NODE, pod), name="Closest node")
     name = inflect(len(pod.pods), "The pod", "The pods")
-    yield section(Paragraphs(list(_opening_lines(pod, proof))), name=name)
+    yield section(Paragraphs(list(_opening_lines(pod, proof, named))), name=name)
     yield _placement_section(pod, proof)
     if pod.recorded is not None:
         yield _recorded_section(pod.recorded, _status_of(pod), f"{proof}/recorded")
@@ -135,10 +139,10 @@ def _funnel_adds_names(pod: Explanation) -> bool:
     return has_summary_row and not pod.winners
 
 
-def _opening_lines(pod: Explanation, proof: str) -> Iterator[Line]:
+def _opening_lines(pod: Explanation, proof: str, named: str) -> Iterator[Line]:
     if len(pod.pods) > 1:
         yield Line(join_names([other.key for other in pod.pods]), label="Pods")
-    if pod.pod.owner:
+    if pod.pod.owner and pod.workloads != (named,):
         yield Line(join_names(pod.workloads), label="Workload")
     yield from _rejection_lines(pod, proof)
     if pod.winners:
