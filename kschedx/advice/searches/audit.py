@@ -114,8 +114,8 @@ def _step(step: ManualStep) -> tuple[Fix, ...]:
 def _fix_for_next_pods(names: Sequence[ObjectName], audit: ChangeResult) -> tuple[Fix, ...]:
     """Return the best fix that lets the next pods of these workloads run."""
     # Each trial repeats the audit, so it is narrowed to these workloads.
-    options = replace(audit.options, audit=AuditScope(objects=frozenset(names)))
-    result = replace(audit, options=options, targets=())
+    options = AssessmentOptions(audit=AuditScope(objects=frozenset(names)))
+    result = replace(audit, options=options, targets=(), issues_of_parts=())
     risks = [risk for risk in result.assessment.risks if risk.code is RiskCode.NO_RESTART]
     risks.sort(key=lambda risk: risk.workload != names[0])
     goals = [

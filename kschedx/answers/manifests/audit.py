@@ -38,7 +38,7 @@ from kschedx.base.record import replace
 from kschedx.changes.deploy.target import SAME, Target
 from kschedx.changes.detection.audit.rollouts import doubt_about_rollout
 from kschedx.changes.detection.audit.scope import AuditScope
-from kschedx.changes.detection.audit.unread_input import ROUTE_KINDS
+from kschedx.changes.detection.audit.unread_input import ROUTE_KINDS, doubts_about_input
 from kschedx.changes.detection.detectors.table import find_issues
 from kschedx.changes.detection.result import AssessmentOptions, ChangeResult
 from kschedx.changes.scenarios.rollout.change import rollables
@@ -49,6 +49,7 @@ from kschedx.findings.settings import CheckSettings
 from kschedx.model.api.core import Namespace
 from kschedx.model.api.meta import Object
 from kschedx.model.api.node import Node
+from kschedx.model.api.policy import PodDisruptionBudget
 from kschedx.model.api.workloads.job import CronJob
 from kschedx.model.api.workloads.workload import runs_on_schedule
 from kschedx.model.cluster.status.missing_facts import require_namespace_read
@@ -143,6 +144,12 @@ def _audited_workloads(snapshot: Snapshot, scope: AuditScope) -> list[Object]:
     return sorted((item for item in items if scope.covers(ObjectName.of(item))), key=ObjectName.of)
 
 
+def _audited_budgets(snapshot: Snapshot, scope: AuditScope) -> set[str]:
+    """Return the "namespace/name" of the disruption budgets in the scope."""
+    budgets = snapshot.all(PodDisruptionBudget)
+    return {key for key, budget in budgets.items() if scope.covers(ObjectName.of(budget))}
+
+
 def _assess(snapshot: Snapshot, scope: AuditScope, setup: Setup) -> ChangeResult:
     """Return the result of the change that does nothing, with the workloads as its targets.
 
@@ -155,15 +162,20 @@ def _assess(snapshot: Snapshot, scope: AuditScope, setup: Setup) -> ChangeResult
         workloads = [item for item in workloads if not unread_owner(item, snapshot)]
     reasons = find_unchecked_workloads(state, workloads, unread_owners, scope.namespace)
     targets = (Target.of(item, item) for item in sorted(workloads, key=ObjectName.of))
+    doubts = [doubt_about_rollout(name, why) for name, why in reasons.items() if scope.covers(name)]
+    options = AssessmentOptions(
+        audit=scope,
+        also_tested_budgets=_audited_budgets(snapshot, scope),
+        drains_each_node=False,
+        also_tested_links=scope,
+    )
     return ChangeResult(
-        AssessmentOptions(audit=scope),
+        options,
         find_issues,
         [run],
         effects=(),
         targets=[target for target in targets if scope.covers(target.shown_name)],
-        issues_of_parts=[
-            doubt_about_rollout(name, why) for name, why in reasons.items() if scope.covers(name)
-        ],
+        issues_of_parts=[*doubts_about_input(snapshot, scope), *doubts],
     )
 
 

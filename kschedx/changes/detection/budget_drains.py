@@ -49,14 +49,14 @@ class BudgetDrains:
     """Simulates and caches the drains of single nodes in one state of the cluster.
 
     `cluster` returns that state. It is a function, so that the snapshot is built only if needed.
-    An audit has all budgets of a cluster. So it drains only one node for each, and only if the
-    budget allows no eviction at all.
+    Without `drains_each_node`, a budget gets only one drain, and only if it allows no eviction at
+    all. That is affordable for all budgets of a cluster.
     """
 
     def __init__(
-        self, plane: ControlPlane, cluster: Callable[[], Snapshot], *, is_audit: bool = False
+        self, plane: ControlPlane, cluster: Callable[[], Snapshot], *, drains_each_node: bool = True
     ) -> None:
-        self._is_audit = is_audit
+        self._drains_each_node = drains_each_node
         self._plane = plane
         self._cluster = cluster
         self._runs: dict[str, DrainRun] = {}
@@ -90,7 +90,7 @@ class BudgetDrains:
             allowed = 0
         nodes = state.cluster.nodes  # a pod can outlive its node
         pods_by_node = Counter(live.node for live in pods if live.node in nodes)
-        if self._is_audit:
+        if not self._drains_each_node:
             return Counter(dict([] if allowed else sorted(pods_by_node.items())[:1]))
         return Counter({node: count for node, count in pods_by_node.items() if count > allowed})
 

@@ -69,8 +69,8 @@ class Restart(NextPod):
     """The replacement of one running pod, in one state of the cluster."""
 
     old_pod: LivePod
-    is_audited: bool = False
-    """Whether a ConfigMap or Secret counts that was missing without a change."""
+    counts_without_change: bool = False
+    """Whether a fault counts that no change has caused, such as a Secret that was missing."""
 
     @cached_property
     def source(self) -> Object:
@@ -150,7 +150,7 @@ class Restart(NextPod):
         """The worst obstacle to the new pod's start; None if there is none."""
         item = self.source
         world = self.world
-        if self.is_audited:
+        if self.counts_without_change:
             return missing_requirement(item, world.snapshot)
         stored = world.initial.snapshot.get(type(item), key_of(item))
         if stored is not None and templates_of(stored) != templates_of(item):

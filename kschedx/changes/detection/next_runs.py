@@ -71,8 +71,8 @@ class NextRun(NextPod):
 
     Otherwise, every Job that may be deleted by then is assumed to be.
     """
-    is_audited: bool = False
-    """Whether a ConfigMap or Secret counts that was missing without a change."""
+    counts_without_change: bool = False
+    """Whether a fault counts that no change has caused, such as a Secret that was missing."""
 
     @cached_property
     def source(self) -> Object:
@@ -103,7 +103,7 @@ class NextRun(NextPod):
     @cached_property
     def lack(self) -> StartObstacle | None:
         """A ConfigMap, Secret or key that the change takes from the pod; None if there is none."""
-        if self.is_audited:
+        if self.counts_without_change:
             return missing_requirement(self.cron_job, self.world.snapshot)
         return worst_lost_requirement(self.cron_job, self.world.snapshot)
 
@@ -283,10 +283,14 @@ class NextRuns(Record, dict=True):
         with_new_limits = {
             Owner.of(write.item) for write in self.writes if _sets_history_limit(write)
         }
-        is_audited = bool(self.audit)
         return [
             NextRun(
-                world, self.control_plane, scale_ups, item, with_new_limits, is_audited=is_audited
+                world,
+                self.control_plane,
+                scale_ups,
+                item,
+                with_new_limits,
+                counts_without_change=bool(self.audit),
             )
             for item in cron_jobs
         ]

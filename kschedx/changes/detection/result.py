@@ -93,8 +93,14 @@ class AssessmentOptions(Record):
     """Whether each later obstacle is a risk with fields of its own, and not a row of the first."""
     tests_node_loss: bool = False
     """Whether to test if the written workloads could lose any one node."""
+    also_tested_budgets: Collection[str] = ()
+    """The "namespace/name" of unchanged disruption budgets whose existing problems count."""
+    drains_each_node: bool = True
+    """False to drain only one node for a budget, and only if the budget allows no eviction."""
+    also_tested_links: AuditScope | None = None
+    """The objects whose links count although they are broken without a change; None for none."""
     audit: AuditScope | None = None
-    """The objects whose faults count although nothing changes; None for a change."""
+    """The objects whose next pods are tested although nothing changes; None for a change."""
 
 
 class ChangeResult(Record, dict=True):

@@ -6,6 +6,8 @@ before. So the cluster is presented to it as the change that has just created th
 
 from collections.abc import Iterator
 
+from kschedx.base.record import replace
+from kschedx.changes.detection.audit.scope import AuditScope
 from kschedx.changes.detection.links.change import ChangedObject, LinkedChange
 from kschedx.changes.detection.links.link import BrokenLink, Link, LinkKind
 from kschedx.changes.detection.links.resolver import links_broken_in
@@ -15,10 +17,10 @@ from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.snapshot.kinds import BY_NAME
 
 
-def broken_links(audit: ChangeResult) -> Iterator[tuple[BrokenLink, LinkKind, Link]]:
-    """Yield each broken link whose field is in an audited object."""
-    scope = audit.options.audit
-    assert scope is not None
+def broken_links(
+    audit: ChangeResult, scope: AuditScope
+) -> Iterator[tuple[BrokenLink, LinkKind, Link]]:
+    """Yield each broken link whose field is in an object of the scope."""
     cluster = audit.before
     scalers = cluster.all(HorizontalPodAutoscaler)
     created = {ObjectName.of(each): ChangedObject(None, each, cluster) for each in scalers.values()}
@@ -29,7 +31,7 @@ def broken_links(audit: ChangeResult) -> Iterator[tuple[BrokenLink, LinkKind, Li
             continue
         broken = kind.explain(None, link, change)
         if isinstance(broken, BrokenLink) and broken.is_certain:
-            yield broken, kind, link
+            yield replace(broken, outlook=""), kind, link  # an outlook is about a change
 
 
 def _was_target_read(link: Link, change: LinkedChange) -> bool:

@@ -1,4 +1,4 @@
-"""Finds the workloads that could not replace a pod, and the CronJobs that could not start a Job.
+"""Describes the workloads that could not start their next pod, and finds those that fail now.
 
 For example, somebody has deleted a PriorityClass. The pods that name it keep running, and the API
 server refuses the first one that has to be replaced. `ChangeResult` has the tests of these pods.
@@ -23,18 +23,8 @@ from kschedx.model.cluster.workloads.pod_counts import workload_state
 _ABOUT_NEXT_POD: Final = "next pod"
 
 
-def failing_next_pods(audit: ChangeResult) -> Iterator[Obstacle]:
-    """Yield the obstacle of each workload or CronJob whose next pod would not run."""
-    restarts = audit.restarts.newly_failing if audit.restarts else {}
-    for owner, restart in restarts.items():
-        name = ObjectName(*owner)
-        yield _obstacle_of(name, f"{name} could not replace a pod", restart)
-    runs = audit.next_cron_job_runs.newly_failing if audit.next_cron_job_runs else {}
-    for name, run in runs.items():
-        yield _obstacle_of(name, f"the next Job of {name} could not start", run)
-
-
-def _obstacle_of(name: ObjectName, headline: str, pod: NextPod) -> Obstacle:
+def obstacle_of_next_pod(name: ObjectName, headline: str, pod: NextPod) -> Obstacle:
+    """Return why the next pod of the workload `name` fails, with the workload itself at fault."""
     if claim := _vanishing_claim(pod):
         why = f"its claim {claim} is being deleted, and goes when the pod stops"
         facts = ClaimBeingDeleted(claim)

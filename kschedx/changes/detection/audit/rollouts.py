@@ -10,6 +10,7 @@ from typing import Final
 
 from kschedx.base.record import Record, replace
 from kschedx.changes.detection.audit.causes import origin_of_fault
+from kschedx.changes.detection.audit.scope import AuditScope
 from kschedx.changes.detection.orders import pods_compete, simulate_orders
 from kschedx.changes.detection.result import AssessmentOptions, ChangeResult
 from kschedx.changes.detection.single_rollout import AssessedRollout, assess_alone
@@ -43,6 +44,7 @@ class Rollouts(Record, dict=True):
     """Tests the rollouts and the scale-ups of an audit's workloads."""
 
     audit: ChangeResult
+    scope: AuditScope
     failing: Collection[ObjectName]
     """The workloads with another fault, which would stop these too."""
 
@@ -90,11 +92,9 @@ class Rollouts(Record, dict=True):
 
     def unreachable_maximums(self) -> Iterator[RiskOrigin | Doubt]:
         """Yield each autoscaler whose maximum does not fit, or else a doubt."""
-        scope = self.audit.options.audit
-        assert scope is not None
         for _, scaler in sorted(self.audit.before.all(HorizontalPodAutoscaler).items()):
             name = ObjectName.of(scaler)
-            if not scope.covers(name):
+            if not self.scope.covers(name):
                 continue
             workload = workload_scaled_by(scaler, self.audit.world.store.workloads)
             if not isinstance(workload, Scalable) or ObjectName.of(workload) in self.failing:

@@ -26,13 +26,7 @@ from kschedx.model.snapshot.snapshot import Snapshot
 
 ROUTE_KINDS: Final = (Ingress, HTTPRoute, GRPCRoute)
 """The kinds that an audit needs, and that a live cluster lists only on demand."""
-_NEEDED_KINDS: Final[tuple[type[Object], ...]] = (
-    Deployment,
-    StatefulSet,
-    DaemonSet,
-    CronJob,
-    HorizontalPodAutoscaler,
-    PodDisruptionBudget,
+_KINDS_OF_NEXT_POD: Final[tuple[type[Object], ...]] = (
     ResourceQuota,
     LimitRange,
     Namespace,
@@ -41,6 +35,16 @@ _NEEDED_KINDS: Final[tuple[type[Object], ...]] = (
     RuntimeClass,
     PersistentVolumeClaim,
     PersistentVolume,
+)
+"""The kinds that can stop a new pod. A question about single objects needs no others."""
+_NEEDED_KINDS: Final[tuple[type[Object], ...]] = (
+    Deployment,
+    StatefulSet,
+    DaemonSet,
+    CronJob,
+    HorizontalPodAutoscaler,
+    PodDisruptionBudget,
+    *_KINDS_OF_NEXT_POD,
     Service,
     *ROUTE_KINDS,
 )
@@ -53,7 +57,7 @@ def doubts_about_input(cluster: Snapshot, scope: AuditScope) -> Iterator[Doubt]:
     namespaces = (scope.namespace,) if scope.namespace else cluster.only_namespaces or (None,)
     unread = [
         kind.kind_name
-        for kind in _NEEDED_KINDS
+        for kind in (_NEEDED_KINDS if scope.objects is None else _KINDS_OF_NEXT_POD)
         if not all(_was_read(kind, cluster, name) for name in namespaces)
     ]
     if cluster.lacks_rest_of_cluster:

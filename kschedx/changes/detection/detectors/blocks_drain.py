@@ -91,17 +91,13 @@ def detect(change: ChangeResult) -> Iterator[Issue]:
     origins = list(_budgets_over_jobs(change, written))
     doubts: list[Doubt] = []
     drains_after = BudgetDrains(
-        plane, lambda: change.worst_run.result.snapshot, is_audit=bool(options.audit)
+        plane, lambda: change.worst_run.result.snapshot, drains_each_node=options.drains_each_node
     )
     drains_before = BudgetDrains(plane, lambda: change.before)
     for key, budget in sorted(_budgets_to_check(change, written).items()):
-        # What a budget blocked before the change is not reported, except with
-        # `reports_existing_problems`.
-        old = (
-            None
-            if options.reports_existing_problems or options.audit
-            else change.before.get(PodDisruptionBudget, key)
-        )
+        # What a budget blocked before the change is reported only if the options ask for that.
+        reports_existing = options.reports_existing_problems or key in options.also_tested_budgets
+        old = None if reports_existing else change.before.get(PodDisruptionBudget, key)
         old_pod_count = drains_before.count_pods(key) if old else 0
         # The budget allowed no eviction before the change either.
         if old and old_pod_count and never_allows_eviction(old.spec, old_pod_count):
@@ -114,13 +110,13 @@ def detect(change: ChangeResult) -> Iterator[Issue]:
         if not options.max_explained_losses or budget.grows_back:
             continue
         if change.before.lacks_rest_of_cluster:  # a drain needs all nodes and pods
-            if not options.audit:  # that has one doubt about room for all budgets
+            if options.drains_each_node:  # no other drain depends on room
                 doubts += _doubts_about_room(budget, drains_after, change.before)
             continue
         drained = _newly_blocked(budget, drains_after, old, drains_before)
         if drained.blocked:
             origin = _describe_blocked_nodes(budget, drained.blocked, drains_after)
-            origins.append(_with_shared_cause(origin) if options.audit else origin)
+            origins.append(origin if options.drains_each_node else _with_shared_cause(origin))
         elif drained.untried:
             doubts.append(_doubt_about_untried_nodes(budget, drained.untried))
     risks = (Risk.of(RiskCode.BLOCKS_DRAIN, RiskTopic.BLOCKS_DRAIN, origin) for origin in origins)
@@ -164,12 +160,10 @@ def _written_budgets(change: ChangeResult) -> set[str]:
     """Return the "namespace/name" of each budget that the change creates or alters.
 
     With the option `reports_existing_problems`, a budget that is written without any difference
-    counts too. In an audit, all budgets in its scope do.
+    counts too, and so do the `also_tested_budgets`.
     """
-    if scope := change.options.audit:
-        budgets = change.world.snapshot.all(PodDisruptionBudget)
-        return {key for key, budget in budgets.items() if scope.covers(ObjectName.of(budget))}
     keys = set(map(key_of, new_or_changed_budgets(change.before, change.world.snapshot)))
+    keys.update(change.options.also_tested_budgets)
     if change.options.reports_existing_problems:
         for write in change.writes:
             if write.name.kind == PodDisruptionBudget.kind_name:

@@ -28,10 +28,16 @@ from kschedx.changes.verdicts.risk_subject import Aspect, RiskSubject
 if TYPE_CHECKING:
     from kschedx.changes.detection.links.change import LinkedChange
     from kschedx.changes.detection.links.link import BrokenLink, Link, LinkKind, LostEndpoints
+    from kschedx.model.cluster.wording.references import ObjectName
 
 
 def detect(change: ChangeResult) -> Iterator[Issue]:
-    """Yield a risk for each link that the change breaks."""
+    """Yield a risk for each link that the change breaks, and each broken one that is asked for."""
+    if scope := change.options.also_tested_links:
+        from kschedx.changes.detection.audit.broken_links import broken_links
+
+        for broken, kind, link in broken_links(change, scope):
+            yield _as_risk(broken, kind, link, broken.source.object)
     if not may_touch_links(change):
         return
     # Imported here, because most changes touch no link.
@@ -48,17 +54,20 @@ def detect(change: ChangeResult) -> Iterator[Issue]:
         elif isinstance(explanation, LostEndpoints):
             yield _endpoints_risk(explanation, linked)
         else:
-            yield _as_risk(explanation, kind, link, linked)
+            yield _as_risk(explanation, kind, link, _blamed_object(explanation, kind, linked))
 
 
-def _as_risk(broken: BrokenLink, kind: LinkKind, link: Link, change: LinkedChange) -> Risk:
-    """Return the risk of a broken link, which concerns the object that has the link's field.
-
-    It is reported at the end that stayed behind if the change writes that, and else at the other.
-    """
-    ends = list(filter(None, (broken.stayed_behind, broken.source, broken.target)))
+def _blamed_object(broken: BrokenLink, kind: LinkKind, change: LinkedChange) -> ObjectName:
+    """Return the end that stayed behind if the change writes that, and else the other."""
+    ends = filter(None, (broken.stayed_behind, broken.source, broken.target))
     written = [end.object for end in ends if end.object in change.written]
     touching = (name for name, changed in change.changed.items() if kind.is_touched_by(changed))
+    return written[0] if written else next(touching)
+
+
+def _as_risk(broken: BrokenLink, kind: LinkKind, link: Link, reported_at: ObjectName) -> Risk:
+    """Return the risk of a broken link, which concerns the object that has the link's field."""
+    ends = filter(None, (broken.stayed_behind, broken.source, broken.target))
     fields = (
         replace(field, object=end.object)
         for end in ends
@@ -67,7 +76,7 @@ def _as_risk(broken: BrokenLink, kind: LinkKind, link: Link, change: LinkedChang
     source = broken.source
     target = broken.target and broken.target.object
     origin = RiskOrigin(
-        written[0] if written else next(touching),
+        reported_at,
         broken.clause,
         broken.cause,
         broken.rows,

@@ -11,11 +11,13 @@ from typing import Final
 from kschedx.base.record import replace
 from kschedx.changes.deploy.target import SAME
 from kschedx.changes.detection import suspects
+from kschedx.changes.detection.next_pod import NextPod
 from kschedx.changes.detection.next_restart import Restart, importance_of
 from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.scenarios.summary import Summary
 from kschedx.changes.verdicts.origin import NEXT_ROLLOUT, RiskOrigin
 from kschedx.changes.verdicts.risk import Risk, RiskCode, RiskTopic
+from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.cluster.workloads.ownership import Owner
 from kschedx.model.snapshot.admission.admit import Admission
 from kschedx.replay.simulate.effect import Effect
@@ -27,7 +29,7 @@ _MAX_EXPLAINED: Final = 3
 
 def detect(change: ChangeResult) -> Iterator[Risk]:
     """Yield a risk for each workload or CronJob whose next pod would not run after the change."""
-    if change.restarts is None or change.options.audit:  # `waiting_faults` reports an audit
+    if change.restarts is None:
         return
     yield from _failing_restarts(change, change.restarts.newly_failing)
     yield from _failing_replacements(change)
@@ -41,13 +43,17 @@ def _failing_restarts(change: ChangeResult, failing: Mapping[Owner, Restart]) ->
 
     Leave out a workload that is stuck or lacks pods already, which is a worse risk.
     """
+    for owner, restart in failing.items():
+        if restart.counts_without_change:
+            name = ObjectName(*owner)
+            yield _risk_without_change(name, f"{name} could not replace a pod", restart)
     stuck = {
         rollout.worst_run.owner for rollout in change.rollouts if not rollout.worst_run.succeeds
     }
     effects = (
         change.worst_run.result.effect_reader.effect_on(owner)
-        for owner in failing
-        if owner not in stuck
+        for owner, restart in failing.items()
+        if not (owner in stuck or restart.counts_without_change)
     )
     with_all_pods = [
         effect for effect in effects if effect.after.min >= effect.expected_ready_count
@@ -66,6 +72,14 @@ def _failing_restarts(change: ChangeResult, failing: Mapping[Owner, Restart]) ->
             else Summary()
         )
         yield _no_restart_risk(effect, why, weights[effect.owner])
+
+
+def _risk_without_change(name: ObjectName, headline: str, pod: NextPod) -> Risk:
+    """Return the risk of a next pod for which no change is to blame, so its workload is named."""
+    from kschedx.changes.detection.audit.next_pods import obstacle_of_next_pod  # only for audits
+
+    topic, origin = obstacle_of_next_pod(name, headline, pod)
+    return replace(Risk.of(RiskCode.NO_RESTART, topic, origin), workload=name)
 
 
 def _failing_replacements(change: ChangeResult) -> Iterator[Risk]:
@@ -107,16 +121,19 @@ def _no_restart_risk(
 
 
 def _failing_cron_job_runs(change: ChangeResult) -> Iterator[Risk]:
-    """Yield a risk for each CronJob whose next run would not start because of the change."""
+    """Yield a risk for each CronJob whose next run would not start."""
     failing = change.next_cron_job_runs.newly_failing if change.next_cron_job_runs else {}
     for position, (name, run) in enumerate(failing.items()):
+        clause = f"the next Job of {name} could not start"
+        if run.counts_without_change:
+            yield _risk_without_change(name, clause, run)
+            continue
         is_affordable = run.job_refusal or run.refusal or run.lack or position < _MAX_EXPLAINED
         why = (
             run.explain_failure()
             if change.options.max_explained_losses and is_affordable
             else Summary()
         )
-        clause = f"the next Job of {name} could not start"
         risk = Risk(
             RiskCode.NO_RESTART, name, clause, why.reason, rows=why.rows, sort_weight=(0, 0)
         )

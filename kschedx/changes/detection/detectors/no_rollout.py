@@ -67,8 +67,6 @@ _SURGE_ROW: Final = Row(Label.STRATEGY, "a rollout starts a new pod before it st
 
 def detect(change: ChangeResult) -> Iterator[Issue]:
     """Yield the issues with next rollouts, of written workloads and of those under a new quota."""
-    if change.options.audit:  # `waiting_faults` tests the rollouts of an audit
-        return
     issues = list(_check_written_workloads(change))
     yield from issues
     reported = {name for issue in issues for name in issue.objects}

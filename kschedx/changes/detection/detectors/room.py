@@ -18,8 +18,7 @@ if TYPE_CHECKING:
 
 def detect(change: ChangeResult) -> Iterator[Doubt]:
     """Yield the doubts about each workload that gets new pods, now or at its next run."""
-    # An audit has one such doubt for all workloads.
-    if change.before.lacks_rest_of_cluster and not change.options.audit:
+    if change.before.lacks_rest_of_cluster:
         from kschedx.changes.detection.unseen_places import doubts_about_places
 
         yield from doubts_about_places(change)

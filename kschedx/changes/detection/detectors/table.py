@@ -78,7 +78,7 @@ DETECTORS: Final[Sequence[Detector]] = (
     side_effects.detect,  # something else happens that is probably not meant
     already_failing.detect,  # a written workload fails with or without the change
     node_loss.detect,  # the pods of a lost node would fit nowhere else
-    waiting_faults.detect,  # in an audit, the next restart, rollout or scale-up would fail
+    waiting_faults.detect,  # in an audit, a workload fails, or its rollout or scale-up would
     possible_rollouts.detect,  # a field that the input lacks may start a harmful rollout
     policies.detect,  # a policy or a webhook may refuse a write or its pods
     unread.detect,  # objects of a kind that was not read may show a risk

@@ -1,14 +1,10 @@
-"""Detects the faults that wait in a cluster which nobody changes, as `kschedx check --all` does.
+"""Runs the tests that only an audit has, for the workloads of a cluster which nobody changes.
 
-All pods may run, and yet the next restart, rollout or scale-up fails. Such a fault counts only in
-an audit. The detector `blocks_drain` tests the disruption budgets of an audit too.
+They are whether a workload fails already, whether it could complete a restart, and whether it could
+reach the maximum of its autoscaler. Next pods, budgets and links have their usual detectors.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
-from itertools import starmap
-from typing import TYPE_CHECKING
 
 from kschedx.base.record import replace
 from kschedx.changes.detection.result import ChangeResult
@@ -21,12 +17,8 @@ from kschedx.changes.verdicts.risk import (
     Risk,
     RiskCode,
     RiskTopic,
-    Verdict,
 )
-from kschedx.changes.verdicts.risk_subject import Aspect, RiskSubject
-
-if TYPE_CHECKING:
-    from kschedx.changes.detection.links.link import BrokenLink, Link, LinkKind
+from kschedx.model.cluster.wording.references import ObjectName
 
 
 def detect(change: ChangeResult) -> Iterator[Issue]:
@@ -35,22 +27,17 @@ def detect(change: ChangeResult) -> Iterator[Issue]:
     if scope is None:
         return
     # Imported here, because only an audit needs them.
-    from kschedx.changes.detection.audit.broken_links import broken_links
-    from kschedx.changes.detection.audit.next_pods import failing_next_pods, failing_workloads
+    from kschedx.changes.detection.audit.next_pods import failing_workloads
     from kschedx.changes.detection.audit.rollouts import Rollouts
-    from kschedx.changes.detection.audit.unread_input import doubts_about_input
 
-    risks = [
-        replace(Risk.of(RiskCode.NO_RESTART, topic, origin), workload=origin.object)
-        for topic, origin in failing_next_pods(change)
-    ]
-    explained = {risk.workload for risk in risks}
+    restarts = change.restarts.newly_failing if change.restarts else ()
+    failing = {ObjectName(*owner) for owner in restarts}
     for origin in failing_workloads(change):
-        if origin.object not in explained:
-            risks.append(Risk.of(RiskCode.SIDE_EFFECT, RiskTopic.ALREADY_FAILING, origin))
-    yield from risks
+        if origin.object not in failing:
+            failing.add(origin.object)
+            yield Risk.of(RiskCode.SIDE_EFFECT, RiskTopic.ALREADY_FAILING, origin)
 
-    rollouts = Rollouts(change, {name for risk in risks for name in risk.objects})
+    rollouts = Rollouts(change, scope, failing)
     for found in rollouts.stuck_restarts():
         yield found if isinstance(found, Doubt) else _risk_of_rollout(found)
     for found in rollouts.unreachable_maximums():
@@ -58,32 +45,9 @@ def detect(change: ChangeResult) -> Iterator[Issue]:
             yield found
         else:
             yield Risk.of(RiskCode.NO_SCALE_UP, RiskTopic.MAXIMUM_OUT_OF_REACH, found)
-    if scope.objects is None:  # a question about single objects is only about their pods
-        yield from starmap(_risk_of_link, broken_links(change))
-        yield from doubts_about_input(change.before, scope)
 
 
 def _risk_of_rollout(origin: RiskOrigin) -> Risk:
     assert isinstance(origin.facts, AssessedRollout)
     is_certain = origin.facts.result.worst_rollout.outcome is ChangeOutcome.STUCK
     return replace(Risk.of(RiskCode.NO_ROLLOUT, RiskTopic.MAY_STOP, origin), is_certain=is_certain)
-
-
-def _risk_of_link(broken: BrokenLink, kind: LinkKind, link: Link) -> Risk:
-    source = broken.source
-    target = broken.target and broken.target.object
-    origin = RiskOrigin(
-        source.object,
-        broken.clause,
-        broken.cause,
-        broken.rows,
-        facts=broken,
-        about=" ".join(str(part) for part in (kind.code, source.value, target) if part),
-    )
-    return replace(
-        Risk.of(RiskCode.BROKEN_LINK, RiskTopic.BROKEN_LINK, origin),
-        workload=None,
-        affected_objects=(source.object,),
-        subject=RiskSubject.of(Aspect.LINK, kind.code, link.key),
-        is_mild=kind.verdict is Verdict.CAUTION,
-    )
