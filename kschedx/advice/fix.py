@@ -14,6 +14,7 @@ from kschedx.advice.commands.run_rows import command_rows, is_one_line, script
 from kschedx.advice.delivery import Delivery
 from kschedx.advice.edits.edit import Cost, Edits, Step, remedy_kind_of
 from kschedx.advice.edits.manual import LOSES_DATA, ManualStep
+from kschedx.advice.edits.workloads import NEXT_ROLLOUT_NOTE
 from kschedx.advice.kubectl.diffs import diff_of_manifest, with_each_diff_once
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.advice.repetition import Repetition, lasts_rows
@@ -344,6 +345,9 @@ class Fix(Record):
             # Most pools are in Terraform, and these commands need values that must be looked up.
             hints = [row.as_detail() for row in hints]
             commands = [row.as_detail() for row in commands]
+        if (repetition := self.trial.repetition) and repetition.next_rollout_stop:
+            # An edit knows only its own resource, and another one may stop the next rollout.
+            rows = tuple(row for row in rows if row != NEXT_ROLLOUT_NOTE)
         rows = (*rows, *lasts_rows(self.trial.repetition, self.outcome), *hints)
         return *in_label_order(rows), *commands
 

@@ -65,6 +65,8 @@ def lasts_rows(repetition: Repetition | None, outcome: Outcome | None) -> Iterat
     """
     if repetition and not repetition.is_lasting:
         yield Row(Label.LASTS, f"no: {_describe_relapse(repetition)}", is_from_simulation=True)
+        if (stop := repetition.next_rollout_stop) and stop.code is StopCode.REFUSED:
+            yield Row(Label.NOTE, f"in that rollout, {stop.reason}")
     elif outcome and (stop := outcome.next_rollout):
         obstacle = describe_stop(stop, "its first pod")
         yield Row(Label.NOTE, f"a later rollout would stop: {obstacle}", is_detail=True)

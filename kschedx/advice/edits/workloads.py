@@ -244,6 +244,8 @@ class RaiseQuota(KeyedEdit):
     """The limit below which the workload's next rollout gets stuck; 0 if it needs no more."""
     rollout_of: str = ""
     """The Deployment that needs `limit_for_next_rollout`, if the workload's rollout does not."""
+    replicas: int = 0
+    """The replicas that the new limit is for, which a change may have raised; 0 if unknown."""
 
     def with_room_for_rollout(self) -> Self:
         """Return the edit with a limit that is also enough for the workload's next rollout."""
@@ -256,8 +258,9 @@ class RaiseQuota(KeyedEdit):
             yield Row(Label.NOTE, note) if self.rollout_of else NEXT_ROLLOUT_NOTE
         workload = template_owner(scope.pod, scope.cluster.snapshot)
         scaler = workload and scaler_of(ObjectIdentity.of(workload), scope.cluster.snapshot)
-        if workload and scaler and scaler.maximum > workload.replicas:
-            for_maximum = self.for_more_pods(scaler.maximum - workload.replicas)
+        replicas = max(self.replicas, workload.replicas) if workload else 0
+        if scaler and scaler.maximum > replicas:
+            for_maximum = self.for_more_pods(scaler.maximum - replicas)
             yield Row(
                 Label.NOTE,
                 f"the {scaler.maximum} replicas that its autoscaler allows, with their rollout, "

@@ -75,7 +75,12 @@ def raise_quota(refusal: QuotaRefusal, workload: Workload, admission: Admission)
         refusal, workload, admission
     )
     edit = RaiseQuota(
-        refusal.quota, resource, before, round_up(counted, needed), refusal.requested_amount
+        refusal.quota,
+        resource,
+        before,
+        round_up(counted, needed),
+        refusal.requested_amount,
+        replicas=workload.desired_pods,
     )
 
     if resource == REPLICA_SETS:
