@@ -224,7 +224,8 @@ def with_waiting_fault(
     has_fault = parts.explanations or parts.has_faulty_workload or parts.kueue.admissions
     if audited is None or has_fault or not isinstance(parts.target, OneObject):
         return parts
-    from kschedx.answers.manifests.waiting_fault import waiting_fault_of
+    from kschedx.answers.manifests.waiting_fault import outlook_of
 
-    fault = waiting_fault_of(audited, replays.snapshot, replays.setup, with_fixes=with_fixes)
-    return replace(parts, target=replace(parts.target, waiting_fault=fault))
+    outlook = outlook_of(audited, replays.snapshot, replays.setup, with_fixes=with_fixes)
+    target = replace(parts.target, waiting_fault=outlook.fault, waiting_doubts=outlook.doubts)
+    return replace(parts, target=target)

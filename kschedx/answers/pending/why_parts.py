@@ -81,6 +81,7 @@ class OneObject(Record):
     siblings: Siblings = Siblings()
     on_cron_job: tuple[str, ...] = ()
     waiting_fault: WaitingFault | None = None
+    waiting_doubts: tuple[str, ...] = ()
 
 
 class AllPods(Record, kw_only=True):
@@ -198,6 +199,7 @@ def why_report(
             stands_for_workload=target.siblings.are_all_pending_pods,
             on_cron_job=target.on_cron_job,
             waiting_fault=target.waiting_fault,
+            waiting_doubts=target.waiting_doubts,
         )
     return build(
         all_namespaces=target.all_namespaces,

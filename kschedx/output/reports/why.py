@@ -117,6 +117,8 @@ class WhyReport(Report, kw_only=True):
 
     It is not a finding, because no pod waits yet.
     """
+    waiting_doubts: tuple[str, ...] = ()
+    """What was not checked for that CronJob or HPA, and could hide a waiting fault."""
     admissions: tuple[AdmissionExplanation, ...] = ()
     """The workloads that wait for Kueue. Those with the same cause share one explanation."""
     gated: Hidden[frozenset[str]] = frozenset()

@@ -93,6 +93,7 @@ def _main_card_rows(report: WhyReport) -> Iterator[Row]:
     yield from workload_rows(report)
     if report.waiting_fault is not None:
         yield from report.waiting_fault.rows
+    yield from (Row(Label.UNSURE, doubt) for doubt in report.waiting_doubts)
     yield from other_pod_rows(report)
     yield from doubt_rows(report)
     yield from report.note_rows
