@@ -138,6 +138,7 @@ def test_a_fix_says_for_which_of_several_autoscalers_it_is_tested(tmp_path):
 def test_a_sound_cluster_is_ok(tmp_path):
     answer = audit(cluster_file(tmp_path, faults.sound_objects()), "--fail-on", "risk")
     assert answer.out.startswith(f"OK: no problems in {faults.SOUND_COUNT} workloads")
+    assert "may still block a drain" in answer.out
     assert answer.code == 0
 
 
@@ -204,6 +205,61 @@ def test_why_says_the_same_about_one_object(broken, target, namespace):
 def test_why_finds_no_fault_of_a_sound_object(broken, target):
     report = json.loads(ask("why", target, "-n", "sound", "-f", broken, "-o", "json").out)
     assert report["waitingFault"] is None
+    assert report["waitingDoubts"] == []
+
+
+@pytest.mark.parametrize("target", ["cronjob/job", "hpa/web"])
+def test_why_says_what_the_audit_has_not_checked(tmp_path, target):
+    items = [faults.workload("sound"), faults.autoscaler("sound", 3), faults.cron_job("sound", "1")]
+    file = cluster_file(tmp_path, items, unread="ResourceQuota")
+    screen = " ".join(ask("why", target, "-n", "sound", "-f", file).out.split())
+    assert re.search("Unsure .* ResourceQuota objects were not read", screen)
+
+
+def test_why_names_the_fault_of_the_workload_that_an_autoscaler_scales(tmp_path):
+    items = [faults.workload("sound", priorityClassName="gone"), faults.autoscaler("sound", 3)]
+    answer = ask("why", "hpa/web", "-n", "sound", "-f", cluster_file(tmp_path, items), "-o", "json")
+    assert json.loads(answer.out)["waitingFault"]["rule"] == "not-created"
+
+
+def test_a_cron_job_for_another_scheduler_is_not_checked(tmp_path):
+    cron_job = faults.cron_job("sound", "100")
+    cron_job["spec"]["jobTemplate"]["spec"]["template"]["spec"]["schedulerName"] = "other"
+    answer = audit(cluster_file(tmp_path, [cron_job]), "--fail-on", "risk")
+    assert "the next Job of CronJob sound/job is not checked" in answer.out
+    assert answer.code == 1
+
+
+@pytest.mark.parametrize(
+    ("options", "verdict", "code"),
+    [
+        (["-n", "account"], "Unsafe", 1),
+        (["-n", "account", "--severity", "not-created=warning"], "Caution", 0),
+        (["-n", "budget", "--severity", "blocks-drain=error"], "Unsafe", 1),
+    ],
+)
+def test_the_verdict_agrees_with_the_exit_code(broken, options, verdict, code):
+    answer = audit(broken, *options)
+    assert f"\n{verdict}: 1 " in answer.out
+    assert answer.code == code
+
+
+def test_a_quota_fix_promises_no_rollout_that_another_resource_stops(tmp_path):
+    workload = faults.workload("sound")
+    workload["spec"]["strategy"] = {"rollingUpdate": {"maxUnavailable": 0}}
+    quota = faults.quota("sound", "300m")
+    quota["spec"]["hard"]["pods"] = "5"
+    file = cluster_file(tmp_path, [workload, quota, faults.autoscaler("sound", 5)])
+    screen = " ".join(audit(file).out.split())
+    assert "the next rollout gets stuck" in screen
+    assert "in that rollout, ResourceQuota compute: 5 of 5 pods" in screen
+    assert "includes room" not in screen
+    assert "that its autoscaler allows" not in screen  # the fix is for those replicas already
+
+
+def test_a_namespace_that_a_dump_lacks_is_a_doubt(tmp_path):
+    cluster_file(tmp_path, [faults.workload("sound")])
+    assert "namespace snoud may not exist" in audit(str(tmp_path / "dump.json"), "-n", "snoud").out
 
 
 def test_a_healthy_why_mentions_the_audit():

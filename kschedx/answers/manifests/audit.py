@@ -64,6 +64,10 @@ from kschedx.replay.simulate.scenario import PlainChange
 
 MAX_FIXED_PROBLEMS: Final = 3
 """The number of problems that get a fix on the short screen, which must have room for the rest."""
+_LIMIT_OF_DRAINS: Final = (
+    "a budget that allows an eviction may still block a drain, "
+    "which kschedx simulate-drain --each tests"
+)
 
 
 @with_work_limit
@@ -97,7 +101,7 @@ def audit_cluster(  # noqa: PLR0913
     found = [finding_of(*group) for group in group_by_origin(_with_origins(audit, scope))]
     if scope.objects is None:
         require_reads_for_findings(snapshot, found)
-    enabled = settings.apply_to(found)
+    enabled = [_with_verdict_of_error(finding) for finding in settings.apply_to(found)]
     reported = _worst_first(worse_than(enabled, accepted))
     reported = list(_with_fixes(reported, audit, max_fixed_problems))
 
@@ -122,7 +126,9 @@ def audit_cluster(  # noqa: PLR0913
         is_audit=True,
     )
     limits = (*snapshot.warnings, *setup.scheduler.doubts)
-    notes = CheckNotes(limits, limits, skipped=(), additions=())
+    # Only an OK could be taken to promise that each drain completes.
+    on_drains = (_LIMIT_OF_DRAINS,) if audit.options.also_tested_budgets else ()
+    notes = CheckNotes(limits, (*limits, *on_drains), skipped=(), additions=())
     return CheckResult(tuple(reported), len(enabled) - len(reported), apply, notes)
 
 
@@ -187,6 +193,17 @@ def _with_origins(audit: ChangeResult, scope: AuditScope) -> Iterator[Issue]:
             yield issue
         else:
             yield attribute_to_object(issue, issue.objects[0] if issue.objects else namespace)
+
+
+def _with_verdict_of_error(finding: Finding) -> Finding:
+    """Return the finding with the verdict Unsafe if it is an error, which fails the audit.
+
+    For a change, a pod that could not be replaced later only calls for caution.
+    """
+    if finding.severity is not Severity.ERROR:
+        return finding
+    risks = (replace(risk, is_mild=False, is_severe=True) for risk in finding.assessment.risks)
+    return replace(finding, assessment=replace(finding.assessment, risks=tuple(risks)))
 
 
 def _worst_first(findings: Sequence[Finding]) -> list[Finding]:

@@ -16,6 +16,7 @@ from kschedx.changes.detection.kept_jobs import is_job_kept, jobs_in
 from kschedx.changes.detection.next_pod import NextPod, ScaleUps
 from kschedx.changes.scenarios.summary import Summary
 from kschedx.changes.verdicts.doubt_subject import Uncertainty
+from kschedx.changes.verdicts.origin import RiskOrigin
 from kschedx.changes.verdicts.risk import Doubt, DoubtCode
 from kschedx.model.api.core import Namespace, ServiceAccount
 from kschedx.model.api.meta import Object
@@ -223,6 +224,29 @@ class NextRuns(Record, dict=True):
         return [name for name in refused if name not in self.newly_failing]
 
     def doubts(self) -> Iterator[Doubt]:
+        """Yield a doubt for each run that is not known to start."""
+        yield from self._doubts_about_nodes()
+        yield from self._doubts_about_quotas()
+
+    def _doubts_about_nodes(self) -> Iterator[Doubt]:
+        """Yield a doubt for each run that counts without a change, and may get no node."""
+        if self.before.lacks_rest_of_cluster:  # the doubt `room` says so for all workloads
+            return
+        for run in self._unchanged_runs:
+            if run.counts_without_change and not run.fails and run.gets_node is None:
+                name = ObjectName.of(run.cron_job)
+                why = "it is not known whether its pod gets a node"
+                origin = RiskOrigin(
+                    name,
+                    f"the next Job of {name} is not checked",
+                    why,
+                    about="next Job",
+                    cause=(why,),
+                    plural_predicate="are not checked for their next Job",
+                )
+                yield Doubt.of(origin)
+
+    def _doubts_about_quotas(self) -> Iterator[Doubt]:
         """Yield a doubt for each run that now fits its quota only after other Jobs are deleted."""
         for run in (*self._unchanged_runs, *self._written_runs):
             name = ObjectName.of(run.cron_job)

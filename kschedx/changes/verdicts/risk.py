@@ -274,6 +274,8 @@ class Risk(Record):
 
     An example is the outage of a single replica, which no restart can avoid.
     """
+    is_severe: bool = False
+    """Whether the risk is Unsafe although its code only calls for caution, as an audit's error."""
     outcome_override: ChangeOutcome | None = None
     """The outcome that the risk gives the change; None for the usual one of its `code`."""
     effect: Effect | None = None
@@ -367,7 +369,9 @@ class Risk(Record):
             return Verdict.CAUTION
         if self.code is RiskCode.BROKEN_LINK and self.outcome_override is ChangeOutcome.STUCK:
             return Verdict.STUCK  # the link is that of a probe, so no new pod becomes Ready
-        return _VERDICT_BY_CODE.get(self.code, Verdict.CAUTION)
+        return _VERDICT_BY_CODE.get(
+            self.code, Verdict.UNSAFE if self.is_severe else Verdict.CAUTION
+        )
 
     @property
     def objects(self) -> tuple[ObjectName, ...]:

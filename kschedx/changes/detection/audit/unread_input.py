@@ -55,6 +55,10 @@ def doubts_about_input(cluster: Snapshot, scope: AuditScope) -> Iterator[Doubt]:
     namespace = scope.namespace or cluster.sole_namespace
     subject = ObjectName(Namespace.kind_name, "", namespace or "*")
     namespaces = (scope.namespace,) if scope.namespace else cluster.only_namespaces or (None,)
+    if scope.namespace and not _is_known_namespace(scope.namespace, cluster):
+        headline = f"namespace {scope.namespace} may not exist"
+        origin = RiskOrigin(subject, headline, "the input has no object in it", about="namespace")
+        yield Doubt.of(origin, DoubtCode.NOT_READ, is_about_outcome=False)
     unread = [
         kind.kind_name
         for kind in (_NEEDED_KINDS if scope.objects is None else _KINDS_OF_NEXT_POD)
@@ -81,6 +85,11 @@ def doubts_about_input(cluster: Snapshot, scope: AuditScope) -> Iterator[Doubt]:
             about=ABOUT_UNREAD + ",".join(unread),
         )
         yield Doubt.of(origin, DoubtCode.NOT_READ, is_about_outcome=False)
+
+
+def _is_known_namespace(name: str, cluster: Snapshot) -> bool:
+    items = (item for by_key in cluster.objects.values() for item in by_key.values())
+    return name in cluster.all(Namespace) or any(item.namespace == name for item in items)
 
 
 def _is_namespaced(kind: str) -> bool:
