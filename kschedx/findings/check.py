@@ -545,8 +545,9 @@ def with_origins(result: ChangeResult, applied: SimulatedApply) -> list[Issue]:
     changed_objects = (name for name, write in writes.items() if not write.is_unchanged)
     fallback = next(chain(changed_workloads, changed_objects, writes), None)
 
-    issues = [issue for issue in result.issues if issue.origin]
-    without_origin = Assessment.of_issues([issue for issue in result.issues if not issue.origin])
+    found = _split_by_obstacle(result.issues)
+    issues = [issue for issue in found if issue.origin]
+    without_origin = Assessment.of_issues([issue for issue in found if not issue.origin])
     for risk in without_origin.risks:
         if name := risk.workload or fallback:
             owners = [target.owner for target in applied.plan.targets_without_new_pods]
@@ -555,6 +556,12 @@ def with_origins(result: ChangeResult, applied: SimulatedApply) -> list[Issue]:
         issues += (attribute_to_object(doubt, fallback) for doubt in without_origin.doubts)
     issues = [as_error_unless_filled_in(issue, applied.plan) for issue in issues]
     return [_in_terms_of_manifest(issue, applied) for issue in issues]
+
+
+def _split_by_obstacle(issues: Sequence[Issue]) -> list[Issue]:
+    """Return the issues, followed by a risk for each later obstacle, which has its own line."""
+    parts = [(isinstance(issue, Risk) and issue.by_obstacle) or (issue,) for issue in issues]
+    return [*(each[0] for each in parts), *(later for each in parts for later in each[1:])]
 
 
 def _in_terms_of_manifest(issue: Issue, applied: SimulatedApply) -> Issue:

@@ -86,9 +86,7 @@ def assess_workloads(analysis: NewPodAnalysis) -> ChangeResult:
     without_new_pods = (target.owner for target in applied.plan.targets_without_new_pods)
     return replace(
         result,
-        options=replace(
-            analysis.options, before=applied.before, autoscaled=autoscaled, splits_obstacles=True
-        ),
+        options=replace(analysis.options, before=applied.before, autoscaled=autoscaled),
         effects=applied.effects,
         targets=applied.targets,
         unfinished_workloads=[

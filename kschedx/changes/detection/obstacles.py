@@ -79,24 +79,23 @@ def with_obstacles(issues: Sequence[Issue], result: ChangeResult) -> list[Issue]
             risks_by_workload.setdefault(issue.workload, []).append(issue)
 
     listed = list(issues)
-    splits = result.options.splits_obstacles
     for name, risks in list(risks_by_workload.items())[:_MAX_WORKLOADS]:
         # Manifests are tested for each stage apart, so one workload may have several risks.
         risk = min(risks, key=lambda each: (each.sort_key[:3], _rank_of_stage(each)))
-        obstacles = _PlannedPods(name, risk, result).obstacles()
+        # A risk of a part that was assessed on its own may have its obstacles already.
+        obstacles = () if risk.obstacles else _PlannedPods(name, risk, result).obstacles()
         if not obstacles:
             continue
+        reported = {_STAGE_BY_TOPIC.get(each.topic) for each in risks if each is not risk}
+        further = (
+            each for each in obstacles[1:] if each.stage not in reported and each.code != PREEMPTS
+        )
+        first = _listing(risk, obstacles, with_later_rows=False)
+        parts = first, *(_as_risk(name, obstacle) for obstacle in further)
+        whole = replace(_listing(risk, obstacles, with_later_rows=True), by_obstacle=parts)
         position = min(listed.index(each) for each in risks)
         listed.remove(risk)
-        listed.insert(position, _listing(risk, obstacles, with_later_rows=not splits))
-        if splits:
-            reported = {_STAGE_BY_TOPIC.get(each.topic) for each in risks if each is not risk}
-            further = (
-                each
-                for each in obstacles[1:]
-                if each.stage not in reported and each.code != PREEMPTS
-            )
-            listed += (_as_risk(name, obstacle) for obstacle in further)
+        listed.insert(position, whole)
     return listed
 
 

@@ -29,6 +29,7 @@ from kschedx.changes.verdicts.assessment import Assessment
 from kschedx.changes.verdicts.assumption import Assumption
 from kschedx.changes.verdicts.risk import DRAIN, Doubt, Issue, Obstacle, Risk, Verdict
 from kschedx.model.api.meta import Object
+from kschedx.model.api.node import Node
 from kschedx.model.cluster.startup.start_obstacles import StartObstacle
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.cluster.workloads.ownership import Owner
@@ -89,8 +90,6 @@ class AssessmentOptions(Record):
     """Whether to test the rollouts that manifests may start although they seem unchanged."""
     lists_obstacles: bool = False
     """Whether to find all that stops a stuck workload's pods. A test of a fix needs the first."""
-    splits_obstacles: bool = False
-    """Whether each later obstacle is a risk with fields of its own, and not a row of the first."""
     tests_node_loss: bool = False
     """Whether to test if the written workloads could lose any one node."""
     also_tested_budgets: Collection[str] = ()
@@ -267,10 +266,26 @@ class ChangeResult(Record, dict=True):
         return next((command.line for command in self.commands if command.end.is_stuck_drain), 0)
 
     @cached_property
+    def reaches_other_pods(self) -> bool:
+        """Whether the runs follow a command, the pods of a workload, or a change of a node.
+
+        Only then can what they leave open about an unwritten workload hide a risk of the change.
+        """
+        world = self.world
+        if self.commands or self.drain or world.failed_nodes or world.target_workloads:
+            return True
+        outside = {pods.target.owner for pods in self.pods_outside_runs}
+        if any(each.owner not in outside for each in (*self.targets, *self.effects)):
+            return True
+        nodes = world.snapshot.all(Node)
+        old_nodes = world.initial.snapshot.all(Node)
+        return any(nodes.get(name) is not old for name, old in old_nodes.items())
+
+    @cached_property
     def doubted_starts(self) -> Sequence[tuple[ObjectName, StartObstacle]]:
         """The workloads whose pods start in the simulation, but may not in the real cluster."""
         # The detector `unchecked_pods` has those of the pods outside the runs.
-        if self.worst_run.scenario.only_places_new_pods:
+        if not self.reaches_other_pods:
             return ()
         outside = {pods.target.owner for pods in self.pods_outside_runs}
         doubts = self.world.starts.doubts.items()

@@ -269,6 +269,8 @@ class Risk(Record):
     """False if it happens only in some orders of events, or under a condition."""
     obstacles: tuple[PodObstacle, ...] = ()
     """What keeps the workload's new pods from running, in order; empty for other kinds of risk."""
+    by_obstacle: tuple[Risk, ...] = ()
+    """The same as one risk for each obstacle, for a report that points at the line of each."""
     is_mild: bool = False
     """Whether the risk only calls for caution, whatever its code.
 

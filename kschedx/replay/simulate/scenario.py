@@ -8,7 +8,7 @@ runs it in one of the orders of events that Kubernetes allows, and returns the e
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import Any, ClassVar, Protocol, Self
+from typing import Any, Protocol, Self
 
 from kschedx.base.record import Record, replace
 from kschedx.model.cluster.views.cluster_view import ClusterView
@@ -28,9 +28,6 @@ class Scenario(Record):
 
     control_plane: ControlPlane
     snapshot: Snapshot
-
-    only_places_new_pods: ClassVar[bool] = False
-    """Whether a run only shows where the written workloads' pods go, and follows no other pod."""
 
     @property
     def cluster(self) -> ClusterView:

@@ -91,8 +91,6 @@ class ManifestApply(Scenario, kw_only=True):
     The inherited `snapshot` is the cluster with the manifests' other objects and deletions applied.
     """
 
-    only_places_new_pods = True
-
     plan: ApplyPlan
     refusals_by_workload: Mapping[ObjectName, tuple[CreationRefusal, ...]] = field(
         default_factory=dict

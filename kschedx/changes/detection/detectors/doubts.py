@@ -195,7 +195,7 @@ def _start_doubts(
 
 def _simulation_doubts(change: ChangeResult) -> Iterator[Doubt]:
     """Yield a doubt if the simulation did not end, left a pod undecided, or lacked some pods."""
-    if change.worst_run.scenario.only_places_new_pods:
+    if not change.reaches_other_pods:
         return  # a stranger's Pending pod that cannot be decided says nothing about the change
     world = change.world
     has_changed = world.snapshot is not world.initial.snapshot or bool(world.target_workloads)
