@@ -40,6 +40,7 @@ from kschedx.changes.verdicts.risk import (
     Verdict,
     attribute_to_object,
     origin_of,
+    split_by_obstacle,
 )
 from kschedx.findings.fields import places_of, with_fields
 from kschedx.findings.findings import Finding, FindingSearch, Severity, worse_than
@@ -545,7 +546,7 @@ def with_origins(result: ChangeResult, applied: SimulatedApply) -> list[Issue]:
     changed_objects = (name for name, write in writes.items() if not write.is_unchanged)
     fallback = next(chain(changed_workloads, changed_objects, writes), None)
 
-    found = _split_by_obstacle(result.issues)
+    found = split_by_obstacle(result.issues)
     issues = [issue for issue in found if issue.origin]
     without_origin = Assessment.of_issues([issue for issue in found if not issue.origin])
     for risk in without_origin.risks:
@@ -556,12 +557,6 @@ def with_origins(result: ChangeResult, applied: SimulatedApply) -> list[Issue]:
         issues += (attribute_to_object(doubt, fallback) for doubt in without_origin.doubts)
     issues = [as_error_unless_filled_in(issue, applied.plan) for issue in issues]
     return [_in_terms_of_manifest(issue, applied) for issue in issues]
-
-
-def _split_by_obstacle(issues: Sequence[Issue]) -> list[Issue]:
-    """Return the issues, followed by a risk for each later obstacle, which has its own line."""
-    parts = [(isinstance(issue, Risk) and issue.by_obstacle) or (issue,) for issue in issues]
-    return [*(each[0] for each in parts), *(later for each in parts for later in each[1:])]
 
 
 def _in_terms_of_manifest(issue: Issue, applied: SimulatedApply) -> Issue:

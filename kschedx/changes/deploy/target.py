@@ -104,6 +104,13 @@ class Target(Record):
         return Owner.of(self.item)
 
     @property
+    def keeps_its_pods(self) -> bool:
+        """Whether the workload gets no new pods, and keeps its templates for later ones."""
+        if self.difference != SAME or self.before is None:
+            return False
+        return templates_of(self.before) == templates_of(self.item)
+
+    @property
     def is_autoscaled(self) -> bool:
         """Whether the number of replicas in `item` is an autoscaler's, and not the applied one."""
         return (

@@ -5,18 +5,15 @@ is certain becomes a risk of the change, and any other becomes a doubt. Both hav
 which names the workload, describes the problem, and points to the fields at fault.
 """
 
-from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Final
 
 from kschedx.base.record import replace
-from kschedx.changes.deploy.target import SAME, Target
 from kschedx.changes.detection import grounds, suspects
 from kschedx.changes.detection.facts import MissingKey, MistypedValue
 from kschedx.changes.verdicts.origin import RiskOrigin
 from kschedx.changes.verdicts.risk import DoubtCode, RiskTopic, certainty_verb
 from kschedx.model.cluster.startup.start_obstacles import StartObstacle
 from kschedx.model.cluster.wording.references import ObjectName
-from kschedx.model.cluster.workloads.ownership import templates_of
 from kschedx.replay.simulate.effect import BARE_POD
 from kschedx.rows.row import Label, Row
 
@@ -24,31 +21,6 @@ _READ_KEYS_NOTE: Final = Row(
     Label.NOTE, "on a live cluster, --read-keys would show whether it exists"
 )
 _UNREADABLE_NOTE: Final = Row(Label.NOTE, "--read-keys could not read it, so ask somebody who may")
-
-
-def new_start_obstacles(
-    targets: Iterable[Target],
-    obstacles_by_target: Mapping[ObjectName, Sequence[StartObstacle]],
-    *,
-    as_it_stands: bool,
-) -> Iterator[tuple[ObjectName, StartObstacle]]:
-    """Yield the certain obstacles of each written workload, or else its first possible one.
-
-    A workload that keeps its templates and gets no new pods had its obstacles before the change.
-    It is only included with `as_it_stands`.
-    """
-    for target in targets:
-        if target.shown_name not in obstacles_by_target:
-            continue
-        obstacles = obstacles_by_target[target.shown_name]
-        keeps_templates = target.before and templates_of(target.before) == templates_of(target.item)
-        if target.difference == SAME and keeps_templates and not as_it_stands:
-            continue
-        certain = [obstacle for obstacle in obstacles if obstacle.is_certain]
-        if certain:
-            yield from ((target.shown_name, obstacle) for obstacle in certain)
-        elif obstacles:
-            yield target.shown_name, obstacles[0]
 
 
 def doubt_code(obstacle: StartObstacle) -> DoubtCode:

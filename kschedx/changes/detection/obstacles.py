@@ -13,7 +13,7 @@ from kschedx.base.nested_values import is_list_segment, value_at
 from kschedx.base.record import Record, replace
 from kschedx.base.words import format_count, join_few_names
 from kschedx.changes.detection import grounds, suspects
-from kschedx.changes.detection.detectors.stuck import risk_of_later_obstacle
+from kschedx.changes.detection.detectors.stuck import risk_of_stopped_pods
 from kschedx.changes.detection.failed_starts import start_topic
 from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.detection.single_rollout import AssessedRollout
@@ -168,7 +168,7 @@ def _as_risk(name: ObjectName, obstacle: FoundObstacle) -> Risk:
         cause=(obstacle.cause,),
         grounds=_grounds_of(obstacle.hindrance),
     )
-    return risk_of_later_obstacle(topic, origin)
+    return risk_of_stopped_pods(topic, origin)
 
 
 def _field_of(part: TemplatePart) -> SuspectField:

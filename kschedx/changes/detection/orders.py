@@ -13,8 +13,7 @@ from typing import TYPE_CHECKING, Final
 
 from kschedx.base.record import replace
 from kschedx.base.work import extra_work_limit_in_allowance, work_done
-from kschedx.changes.deploy.target import Target, start_obstacles
-from kschedx.changes.detection.failed_starts import new_start_obstacles
+from kschedx.changes.deploy.target import Target
 from kschedx.changes.detection.other_times import with_other_times
 from kschedx.changes.detection.result import AssessmentOptions, ChangeResult, Detector
 from kschedx.changes.detection.runs import as_script_run, drain_in, rollouts_in
@@ -187,9 +186,7 @@ def with_targets_and_commands(result: ChangeResult) -> ChangeResult:
         written = filter(None, map(world.store.workloads.get, sorted(world.target_workloads)))
         old_workloads = world.initial.store.workloads
         targets = [Target.of(item, old_workloads.get(Owner.of(item))) for item in written]
-        all_obstacles = start_obstacles(targets, world, before_pods_start=False)
-        obstacles = tuple(new_start_obstacles(targets, all_obstacles, as_it_stands=False))
-        result = replace(result, targets=targets, start_obstacles=obstacles)
+        result = replace(result, targets=targets)
     if (script := as_script_run(result.worst_run)) is None:
         return result
     from kschedx.changes.deploy.command_results import CommandResult, describe_script_flow

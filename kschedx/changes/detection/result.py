@@ -16,13 +16,14 @@ from functools import cached_property
 from typing import TYPE_CHECKING
 
 from kschedx.base.record import Record, field, replace
-from kschedx.changes.deploy.target import CHANGED, SAME, Target
+from kschedx.changes.deploy.target import CHANGED, SAME, Target, start_obstacles
 from kschedx.changes.detection.new_pods.facts import Course, NewPods
 from kschedx.changes.detection.next_restart import NextRestarts
 from kschedx.changes.detection.next_runs import NextRuns
 from kschedx.changes.detection.on_delete import OnDeleteReplacements
 from kschedx.changes.detection.runs import as_script_run, rollouts_in
 from kschedx.changes.scenarios.drain.report import DrainSummary
+from kschedx.changes.scenarios.missing_pods import why_undecided
 from kschedx.changes.scenarios.rollout.report import RolloutRun, Search
 from kschedx.changes.scenarios.summary import Summary
 from kschedx.changes.verdicts.assessment import Assessment
@@ -30,6 +31,7 @@ from kschedx.changes.verdicts.assumption import Assumption
 from kschedx.changes.verdicts.risk import DRAIN, Doubt, Issue, Obstacle, Risk, Verdict
 from kschedx.model.api.meta import Object
 from kschedx.model.api.node import Node
+from kschedx.model.api.pod import Pod
 from kschedx.model.cluster.startup.start_obstacles import StartObstacle
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.cluster.workloads.ownership import Owner
@@ -37,7 +39,8 @@ from kschedx.model.ecosystem.deploy_tools import DeployTool
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.apiserver.write import Write
 from kschedx.replay.simulate.control_plane import ControlPlane
-from kschedx.replay.simulate.effect import Effect
+from kschedx.replay.simulate.effect import BARE_POD, Effect
+from kschedx.replay.simulate.effect_reader import why_workload_failed
 from kschedx.replay.simulate.run import Result
 from kschedx.replay.simulate.scenario import Simulated
 from kschedx.replay.simulate.world import World
@@ -134,8 +137,6 @@ class ChangeResult(Record, dict=True):
     """
     unfinished_workloads: Sequence[Owner] = ()
     """The written Jobs and single pods that fail, or do not start."""
-    start_obstacles: Sequence[tuple[ObjectName, StartObstacle]] = ()
-    """What keeps the pods of written templates from starting, or may do so."""
     may_roll_out: Sequence[Object] = ()
     """The workloads that get no new pods, unless a field changes that the input lacks."""
 
@@ -204,13 +205,39 @@ class ChangeResult(Record, dict=True):
     def new_pods(self) -> Sequence[NewPods]:
         """The pods of each written workload, with what stops them and how they are simulated."""
         outside = {pods.name for pods in self.pods_outside_runs}
+        targets = [target for target in self.targets if target.shown_name not in outside]
+        return [*self.pods_outside_runs, *self._pods_in_runs(targets)]
+
+    def _pods_in_runs(self, targets: Sequence[Target]) -> list[NewPods]:
+        """Return the facts for these workloads, and for the bare pods that do not start."""
+        if not (targets or self.unfinished_workloads):
+            return []
+        world = self.world
         rollouts = {rollout.worst_run.owner: rollout for rollout in self.rollouts}
-        in_runs = (
-            NewPods(target, Course.IN_RUNS, self.worst_run, self.before, rollouts.get(target.owner))
-            for target in self.targets
-            if target.shown_name not in outside
+        changed = (target for target in targets if not target.keeps_its_pods)
+        obstacles = start_obstacles(changed, world, before_pods_start=False)
+        waiting = [
+            owner
+            for owner in self.unfinished_workloads
+            if not (why_undecided(world, owner) or why_workload_failed(world, owner))
+        ]
+        keys = (f"{owner.namespace}/{owner.name}" for owner in waiting if owner.kind == BARE_POD)
+        bare_pods = (
+            Target.of(live.pod, self.before.get(Pod, live.key))
+            for live in world.store.pods.with_keys(list(keys))
         )
-        return [*self.pods_outside_runs, *in_runs]
+        return [
+            NewPods(
+                target,
+                Course.IN_RUNS,
+                self.worst_run,
+                self.before,
+                rollouts.get(target.owner),
+                template_obstacles=obstacles.get(target.shown_name, ()),
+                is_unfinished=target.owner in waiting and target.rollable is None,
+            )
+            for target in (*targets, *bare_pods)
+        ]
 
     @cached_property
     def placed_pods(self) -> Sequence[NewPods]:
@@ -275,7 +302,8 @@ class ChangeResult(Record, dict=True):
         if self.commands or self.drain or world.failed_nodes or world.target_workloads:
             return True
         outside = {pods.target.owner for pods in self.pods_outside_runs}
-        if any(each.owner not in outside for each in (*self.targets, *self.effects)):
+        touched = {each.owner for each in self.targets} | {each.owner for each in self.effects}
+        if touched - outside:
             return True
         nodes = world.snapshot.all(Node)
         old_nodes = world.initial.snapshot.all(Node)
@@ -353,7 +381,7 @@ class ChangeResult(Record, dict=True):
 
     @cached_property
     def stopped_workloads(self) -> Collection[ObjectName]:
-        """The workloads outside the runs that are stored, but certainly lack some of their pods."""
+        """The stored workloads that certainly lack some of their pods, apart from rollouts."""
         names = {pods.name for pods in self.new_pods if pods.is_stopped}
         names.update(job.name for job in self.volcano_jobs if job.waits)
         if kueue := self.kueue:
@@ -369,7 +397,9 @@ class ChangeResult(Record, dict=True):
         failing_restarts = self.restarts.newly_failing if self.restarts else ()
         owners = (*unfinished, *failing_restarts, *self.on_delete_replacements.newly_failing)
         names = {ObjectName(*owner) for owner in owners}
-        names.update(name for name, obstacle in self.start_obstacles if obstacle.is_certain)
+        for pods in self.new_pods:
+            if any(obstacle.is_certain for obstacle in pods.new_template_obstacles):
+                names.add(pods.name)
         names.update(self.stopped_workloads)
         names.update(pods.name for pods in self.new_pods if pods.is_refused)
         for issue in self.issues_of_parts:

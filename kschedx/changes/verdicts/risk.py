@@ -5,7 +5,7 @@ Ready pod", and the worst risk gives the `Verdict`. Either one may have an origi
 the object written by the change that causes it, at which `kschedx check` points.
 """
 
-from collections.abc import Hashable
+from collections.abc import Hashable, Sequence
 from enum import Enum, StrEnum, auto
 from typing import Any, Final, NamedTuple, Self
 
@@ -512,6 +512,12 @@ def attribute_to_object(issue: Issue, name: ObjectName, facts: RiskFacts | None 
     return issue.with_topic_and_origin(
         RiskTopic.OTHER, replace(origin, about=issue.code), says_same=True
     )
+
+
+def split_by_obstacle(issues: Sequence[Issue]) -> list[Issue]:
+    """Return the issues, followed by a risk for each later obstacle, which has its own line."""
+    parts = [(isinstance(issue, Risk) and issue.by_obstacle) or (issue,) for issue in issues]
+    return [*(each[0] for each in parts), *(later for each in parts for later in each[1:])]
 
 
 def origin_of(issue: Issue) -> RiskOrigin:

@@ -68,7 +68,12 @@ def detect(change: ChangeResult) -> Iterator[Doubt]:
         yield from change.restarts.doubts()
     if change.next_cron_job_runs:
         yield from change.next_cron_job_runs.doubts()
-    yield from _start_doubts(change.start_obstacles, is_about_outcome=False)
+    of_templates = (
+        (pods.name, obstacle)
+        for pods in change.new_pods
+        for obstacle in pods.new_template_obstacles
+    )
+    yield from _start_doubts(of_templates, is_about_outcome=False)
     yield from _start_doubts(change.on_delete_replacements.doubted_starts, is_about_outcome=False)
 
     yield from _dry_run_doubts(change)
@@ -180,7 +185,7 @@ def _start_doubts(
 ) -> Iterator[Doubt]:
     """Yield a doubt for each obstacle that may keep pods from starting, such as an unread Secret.
 
-    An obstacle that is certain is a risk, which the detector `stuck` reports.
+    An obstacle that is certain is a risk, which the detector `cannot_start` reports.
     """
     for name, obstacle in obstacles:
         if not obstacle.is_certain:

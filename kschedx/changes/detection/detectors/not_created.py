@@ -12,8 +12,13 @@ from kschedx.changes.deploy.target import SAME
 from kschedx.changes.detection import grounds, suspects
 from kschedx.changes.detection.detectors.policies import risk_of_refused_pods
 from kschedx.changes.detection.detectors.refused import risk_of_refusal
+from kschedx.changes.detection.detectors.stuck import (
+    as_seen_in_runs,
+    risk_of_stopped_pods,
+    unless_helped,
+)
 from kschedx.changes.detection.facts import PodsNotCreated
-from kschedx.changes.detection.new_pods.facts import Course, NewPods
+from kschedx.changes.detection.new_pods.facts import NewPods
 from kschedx.changes.detection.pod_counts import (
     format_part_of_total,
     format_pods_would_not,
@@ -21,7 +26,7 @@ from kschedx.changes.detection.pod_counts import (
 )
 from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.verdicts.origin import Grounds, RiskOrigin
-from kschedx.changes.verdicts.risk import Risk, RiskCode, RiskTopic
+from kschedx.changes.verdicts.risk import Risk, RiskTopic
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.admission.pod_creation import CreationRefusal
@@ -39,7 +44,8 @@ def detect(change: ChangeResult) -> Iterator[Risk]:
             if pods.has_invalid_template:
                 yield risk_of_refusal(RiskTopic.POD_REFUSED, origin)
             else:
-                yield Risk.of(RiskCode.STUCK, RiskTopic.POD_REFUSED, origin)
+                risk = risk_of_stopped_pods(RiskTopic.POD_REFUSED, origin)
+                yield unless_helped(as_seen_in_runs(risk, change), change)
     for write in change.writes:
         # The simulation creates a Workload's pods itself, but not those of a kind such as CronJob.
         if write.dry_run.pod_refusal and not isinstance(write.after.typed_object, Workload):
@@ -49,7 +55,7 @@ def detect(change: ChangeResult) -> Iterator[Risk]:
 def describe_refusals(pods: NewPods, change: ChangeResult) -> list[RiskOrigin]:
     """Describe each refusal of a workload whose pods are refused."""
     origins = [_invalid_pod(pods, refusal, change) for refusal in pods.refusals]
-    if pods.course is Course.PLACED:
+    if pods.is_read_pod_by_pod:
         if isinstance(pods.target.item, Pod) and pods.is_uncreated_bare_pod:
             origins.append(_bare_pod_over_quota(pods.target.item, pods))
         origins += (_pods_over_quota(pods, refusal) for refusal in pods.controller_refusals)
@@ -96,7 +102,7 @@ def _bare_pod_over_quota(pod: Pod, pods: NewPods) -> RiskOrigin:
 
 def _pods_over_quota(pods: NewPods, refusal: CreationRefusal) -> RiskOrigin:
     """Describe a refusal that a controller has met during the simulation, as of a full quota."""
-    missing = pods.wanted_count - len(pods.live)
+    missing = pods.wanted_count - sum(not live.terminal for live in pods.live)
     wanted, noun = pod_total_and_noun(pods, pods.live)
     fields = suspects.fields_for_refusal(refusal)
     # The amount is 0 if a required request is missing.

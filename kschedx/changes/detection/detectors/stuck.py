@@ -1,4 +1,4 @@
-"""Detects the rollouts, drains and waiting commands that never end, and pods that never run.
+"""Detects the rollouts, drains and waiting commands that never end.
 
 These risks give the verdict "Stuck". For example, a rollout deadlocks because its new pod fits no
 node, or a PodDisruptionBudget refuses an eviction forever. The simulation has found the causes
@@ -8,13 +8,8 @@ already, and this module turns them into risks.
 from collections.abc import Iterator
 
 from kschedx.base.record import replace
-from kschedx.changes.detection.failed_starts import describe_start_obstacle, start_topic
 from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.scenarios.drain.kubectl import NEEDED_OPTION
-from kschedx.changes.scenarios.missing_pods import (
-    why_pods_are_missing,
-    why_undecided,
-)
 from kschedx.changes.verdicts.origin import RiskOrigin
 from kschedx.changes.verdicts.risk import (
     DRAIN,
@@ -25,34 +20,20 @@ from kschedx.changes.verdicts.risk import (
     certainty_verb,
 )
 from kschedx.changes.verdicts.risk_subject import Aspect, RiskSubject
-from kschedx.model.api.node import Node
 from kschedx.model.cluster.wording.references import ObjectName
-from kschedx.model.cluster.workloads.ownership import Owner, is_one_per_node
-from kschedx.replay.simulate.effect import BARE_POD
-from kschedx.replay.simulate.effect_reader import why_workload_failed
+from kschedx.model.cluster.workloads.ownership import Owner
 
 
 def detect(change: ChangeResult) -> Iterator[Risk]:
-    """Yield what gets stuck in the simulation, and then the templates that cannot start."""
-    risks = (
-        *_stuck_drain(change),
-        *_stuck_rollouts(change),
-        *_unfinished_workloads(change),
-        *_stuck_commands(change),
-        *_daemons_that_cannot_start(change),
-    )
-    # A script may have a command whose effect is not simulated, and that could remove the cause.
-    # All commands share one run, so the first one speaks for the script.
-    if change.commands and change.commands[0].simulated_script.may_be_unblocked:
-        yield from map(_unless_helped, risks)
-    else:
-        yield from risks
+    """Yield the drain and the rollouts that get stuck in the simulation."""
+    for risk in (*_stuck_drain(change), *_stuck_rollouts(change)):
+        yield unless_helped(risk, change)
 
-    for name, obstacle in (*change.doubted_starts, *change.start_obstacles):
-        if obstacle.is_certain:  # an uncertain one is a doubt, and no risk
-            yield Risk.of(
-                RiskCode.STUCK, start_topic(obstacle), describe_start_obstacle(name, obstacle)
-            )
+
+def detect_waits(change: ChangeResult) -> Iterator[Risk]:
+    """Yield the commands of a script that never end."""
+    for risk in _stuck_commands(change):
+        yield unless_helped(risk, change)
 
 
 def stuck_workload_risk(owner: Owner) -> Risk:
@@ -106,45 +87,6 @@ def _stuck_rollouts(change: ChangeResult) -> Iterator[Risk]:
         yield replace(risk, says_is_down=is_down, shared_cause=summary.shared_cause)
 
 
-def _unfinished_workloads(change: ChangeResult) -> Iterator[Risk]:
-    """Yield a risk for each written Job or bare pod that is known to fail, or not to start."""
-    for owner in change.unfinished_workloads:
-        if why_undecided(change.world, owner):
-            continue
-        why = why_pods_are_missing(change.world, owner)
-        if why_workload_failed(change.world, owner):
-            clause = f"{owner} would fail"
-        elif owner.kind == BARE_POD:
-            clause = f"{owner} would not start"
-        else:
-            clause = f"{owner} would not get its pods"
-        yield Risk(RiskCode.STUCK, ObjectName(*owner), clause, why.reason, rows=why.rows)
-
-
-def _daemons_that_cannot_start(change: ChangeResult) -> Iterator[Risk]:
-    """Yield a risk for each DaemonSet that gains a node, where its pod lacks a ConfigMap or Secret.
-
-    That happens if a node loses a taint or gets a label. No Ready pod is lost, and nothing rolls
-    out, so no other risk shows it.
-    """
-    world = change.world
-    if not world.cannot_start:
-        return
-    initial = world.initial
-    rolled_out = {rollout.worst_run.owner for rollout in change.rollouts}
-    for live in world.store.pods.unready_or_terminating():
-        obstacle = world.cannot_start.get(live.uid)
-        owner = world.store.workload_of(live)
-        if not (obstacle and obstacle.missing_object and owner and is_one_per_node(live.pod)):
-            continue
-        old_node = initial.snapshot.get(Node, live.node)
-        is_node_changed = old_node not in (None, world.snapshot.get(Node, live.node))
-        had_pod = any(old.node == live.node for old in initial.store.pods_of_workload(owner))
-        if is_node_changed and not had_pod and owner not in rolled_out:
-            clause = f"the new pod of {owner} on {live.node} would not start"
-            yield Risk(RiskCode.STUCK, ObjectName(*owner), clause, obstacle.clause)
-
-
 def _stuck_commands(change: ChangeResult) -> Iterator[Risk]:
     """Yield a risk for each command of a script that never ends, such as a wait for a pod."""
     stuck_drains = [command for command in change.commands if command.end.is_stuck_drain]
@@ -185,18 +127,26 @@ def _stuck_commands(change: ChangeResult) -> Iterator[Risk]:
             )
 
 
-def risk_of_later_obstacle(topic: RiskTopic, origin: RiskOrigin) -> Risk:
-    """Return the risk that new pods stay stuck even when their first obstacle is gone."""
+def risk_of_stopped_pods(topic: RiskTopic, origin: RiskOrigin) -> Risk:
+    """Return the risk that the new pods of a written object never run."""
     return Risk.of(RiskCode.STUCK, topic, origin)
 
 
-def risk_of_deploy_order(topic: RiskTopic, origin: RiskOrigin) -> Risk:
-    """Return the risk that a deploy stops because of the order of its hooks or sync waves."""
-    return Risk.of(RiskCode.STUCK, topic, origin)
+def as_seen_in_runs(risk: Risk, change: ChangeResult) -> Risk:
+    """Return a risk of new pods without its origin, if the runs show that they wait.
+
+    Its fixes are then found as for a rollout, by simulating the whole change again with each.
+    """
+    if not any(pods.is_unfinished and pods.name == risk.workload for pods in change.new_pods):
+        return risk
+    return replace(risk, origin=None, subject=None, has_origin_text=False)
 
 
-def _unless_helped(risk: Risk) -> Risk:
-    """Return the risk as one that a command whose effect is not simulated may remove."""
+def unless_helped(risk: Risk, change: ChangeResult) -> Risk:
+    """Return the risk as uncertain, if a command whose effect is not simulated may remove it."""
+    # All commands share one run, so the first one speaks for the script.
+    if not (change.commands and change.commands[0].simulated_script.may_be_unblocked):
+        return risk
     clause = f"unless another command helps, {risk.clause}"
     return replace(
         risk, clause=clause, is_certain=False, outcome_override=ChangeOutcome.NOT_CHECKED

@@ -14,6 +14,7 @@ from kschedx.changes.detection.detectors import (
     assumed_gates,
     availability,
     blocks_drain,
+    cannot_start,
     data_loss,
     deadline,
     doubts,
@@ -36,6 +37,7 @@ from kschedx.changes.detection.detectors import (
     traffic,
     unchecked_pods,
     undone,
+    unfinished,
     unplaced,
     unread,
     waiting_faults,
@@ -56,9 +58,12 @@ from kschedx.replay.simulate.scenario import Simulated
 
 DETECTORS: Final[Sequence[Detector]] = (
     refused.detect,  # kubectl, Helm or the API server refuses a step
-    stuck.detect,  # a rollout, a drain or a wait does not end, or a template cannot start
+    stuck.detect,  # a rollout or a drain does not end
+    unfinished.detect,  # a Job fails, or waits for a reason that the next three do not know
+    cannot_start.detect,  # the pods of a template would start on no node
     not_created.detect,  # the API server refuses new pods
     unplaced.detect,  # new pods get no node, or cannot start on it
+    stuck.detect_waits,  # a command does not end, often because of one of the risks above
     shared_claims.detect,  # pods on two nodes may need the same volume
     namespaces.detect,  # a namespace is deleted that no command names
     data_loss.detect,  # a claim or a volume is deleted

@@ -12,13 +12,18 @@ from typing import TYPE_CHECKING
 from kschedx.base.similar import nearest_first
 from kschedx.base.words import format_count, join_names
 from kschedx.changes.detection import suspects
+from kschedx.changes.detection.detectors.stuck import (
+    as_seen_in_runs,
+    risk_of_stopped_pods,
+    unless_helped,
+)
 from kschedx.changes.detection.facts import WrongNodeName
 from kschedx.changes.detection.failed_starts import start_topic
 from kschedx.changes.detection.new_pods.facts import NewPods
 from kschedx.changes.detection.pod_counts import format_pods_would_not
 from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.verdicts.origin import Grounds, RiskOrigin
-from kschedx.changes.verdicts.risk import Risk, RiskCode, RiskTopic
+from kschedx.changes.verdicts.risk import Risk, RiskTopic
 from kschedx.model.cluster.wording.names import relative_name
 from kschedx.replay.simulate import kubelet
 from kschedx.rows.row import Label, Row
@@ -29,7 +34,12 @@ if TYPE_CHECKING:
 
 def detect(change: ChangeResult) -> Iterator[Risk]:
     """Yield the workloads whose new pods get no node, cannot use a volume, or are not admitted."""
-    placed = change.placed_pods
+    for risk in _risks(change):
+        yield unless_helped(as_seen_in_runs(risk, change), change)
+
+
+def _risks(change: ChangeResult) -> Iterator[Risk]:
+    placed = [pods for pods in change.new_pods if pods.is_read_pod_by_pod]
     kueue = change.kueue
     origins_by_topic = {
         RiskTopic.NO_NODE: (
@@ -47,7 +57,7 @@ def detect(change: ChangeResult) -> Iterator[Risk]:
         RiskTopic.NOT_ADMITTED: kueue.never_admitted if kueue else (),
     }
     for topic, origins in origins_by_topic.items():
-        yield from (Risk.of(RiskCode.STUCK, topic, origin) for origin in origins)
+        yield from (risk_of_stopped_pods(topic, origin) for origin in origins)
     yield from _unstartable_pods(placed)
 
 
@@ -158,12 +168,13 @@ def _unstartable_pods(placed: Sequence[NewPods]) -> Iterator[Risk]:
     """Yield the workloads whose new pods get a node, but lack a volume or a network there."""
     for pods in placed:
         if obstacles := pods.node_obstacles:
+            verb = "become Ready" if obstacles[0].blocks_only_readiness else "start"
             origin = RiskOrigin(
                 pods.name,
-                format_pods_would_not(len(obstacles), pods.wanted_count, pods.name, "start"),
+                format_pods_would_not(len(obstacles), pods.wanted_count, pods.name, verb),
                 obstacles[0].clause,
                 about="obstacle",
                 amount=len(obstacles),
                 blames_other_object=True,
             )
-            yield Risk.of(RiskCode.STUCK, start_topic(obstacles[0]), origin)
+            yield risk_of_stopped_pods(start_topic(obstacles[0]), origin)

@@ -62,6 +62,7 @@ class NewPodAnalysis(Record, dict=True):
                 possible_refusal=applied.scenario.possible_refusals.get(name),
                 has_invalid_template=name in invalid and target.rollable is not None,
                 template_obstacles=applied.start_obstacles.get(name, ()),
+                counts_old_faults=self.options.reports_existing_problems,
                 claim_conflicts=claims_by_conflict(applied, target),
                 lacks_namespace=name in lacking_namespace,
                 new_policy=new_policies.get(name, ""),

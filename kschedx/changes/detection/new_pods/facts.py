@@ -61,6 +61,12 @@ class NewPods(Record, dict=True):
     """The cluster without the write of the workload."""
     rollout: RolloutAnalysis | None = None
     """The analysis of the workload's rollout; None if none was simulated."""
+    template_obstacles: Sequence[StartObstacle] = ()
+    """What keeps the pods from starting on any node, such as a missing Secret."""
+    is_unfinished: bool = False
+    """Whether the runs certainly leave this Job or bare pod waiting for a pod."""
+    counts_old_faults: bool = False
+    """Whether a fault of the template counts even if the workload had it before the change."""
 
     # The following facts are known without a simulation. If the course is `IN_RUNS`, they are
     # empty, because the runs show their effect.
@@ -69,8 +75,6 @@ class NewPods(Record, dict=True):
     possible_refusal: CreationRefusal | None = None
     has_invalid_template: bool = False
     """Whether the API server refuses the workload itself, for the resources of its pods."""
-    template_obstacles: Sequence[StartObstacle] = ()
-    """What keeps the pods from starting on any node, such as a missing Secret."""
     claim_conflicts: Mapping[ClaimConflict, Sequence[str]] = field(default_factory=dict)
     """The ReadWriteOnce claims that two made-up nodes may need at once, by the reason."""
     lacks_namespace: bool = False
@@ -112,9 +116,22 @@ class NewPods(Record, dict=True):
         return count_wanted_pods(self.world, self.target)
 
     @property
+    def is_read_pod_by_pod(self) -> bool:
+        """Whether each pod shows what stops it, because no rollout accounts for the workload."""
+        return self.course is Course.PLACED or self.is_unfinished
+
+    @property
+    def new_template_obstacles(self) -> Sequence[StartObstacle]:
+        """The certain `template_obstacles` that count, or else the first possible one."""
+        obstacles = self.template_obstacles
+        if not obstacles or (self.target.keeps_its_pods and not self.counts_old_faults):
+            return ()
+        return [obstacle for obstacle in obstacles if obstacle.is_certain] or obstacles[:1]
+
+    @property
     def is_refused(self) -> bool:
         """Whether the API server refuses some pods, and no rollout in the runs shows that."""
-        if self.course is not Course.PLACED:
+        if not self.is_read_pod_by_pod:
             return bool(self.refusals)
         return self.is_uncreated_bare_pod or bool(self.controller_refusals)
 
@@ -123,7 +140,7 @@ class NewPods(Record, dict=True):
         """Whether the stored workload certainly lacks pods, and no simulated rollout shows that."""
         if self.is_refused and not self.has_invalid_template:
             return True
-        return self.course is Course.PLACED and bool(
+        return self.is_read_pod_by_pod and bool(
             self.rejected_pod
             or self.excess_count
             or self.on_wrong_node

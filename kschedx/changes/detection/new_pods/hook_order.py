@@ -15,7 +15,7 @@ from kschedx.changes.deploy.manifests.plan import ApplyPlan
 from kschedx.changes.deploy.target import SAME, Target
 from kschedx.changes.detection import suspects
 from kschedx.changes.detection.detectors.no_restart import risk_of_deleted_hook
-from kschedx.changes.detection.detectors.stuck import risk_of_deploy_order
+from kschedx.changes.detection.detectors.stuck import risk_of_stopped_pods
 from kschedx.changes.detection.facts import HookBeforeManifest, LeftHook, NeedsAbsentHook
 from kschedx.changes.detection.new_pods.waves import needed_objects
 from kschedx.changes.verdicts.origin import (
@@ -56,7 +56,7 @@ def issue_of_hook(hook: Hook, plan: ApplyPlan) -> Issue | None:
     headline = f"as a {hook.event} hook, {name} would not start"
     if deleter := _deleted_by_other_release(name, hook.item, manifests):
         origin = _describe_deleted(name, headline, deleter)
-        return risk_of_deploy_order(_topic_of(ObjectName(*deleter.key)), origin)
+        return risk_of_stopped_pods(_topic_of(ObjectName(*deleter.key)), origin)
     for needed in _needed_manifests(name, hook.item, manifests):
         step = steps.get(needed.as_tuple)
         is_hook = manifests.first_run_of(needed.as_tuple) is not None
@@ -72,7 +72,7 @@ def issue_of_hook(hook: Hook, plan: ApplyPlan) -> Issue | None:
         origin = replace(_describe(name, headline, needed, why), facts=facts)
         exists = False if step else _exists_before(needed, plan)
         if exists is False:
-            return risk_of_deploy_order(_topic_of(needed), origin)
+            return risk_of_stopped_pods(_topic_of(needed), origin)
         if exists is None and (issue := _issue_if_new(hook, needed, origin, plan)):
             return issue
     return None
@@ -90,7 +90,7 @@ def _issue_if_new(
     is_claim = needed.kind == _CLAIM_KIND
     # Without a cluster and a base, a chart must at least be able to install.
     if hook.event.endswith("-install") and (hook.is_run_by_helm or is_claim):
-        return risk_of_deploy_order(_topic_of(needed), origin)
+        return risk_of_stopped_pods(_topic_of(needed), origin)
     if is_claim:
         return _stuck_if(replace(origin, rows=(_UNSURE_OF_CLAIM,)), "the claim is new")
     return None
@@ -118,7 +118,7 @@ def _risk_of_foreign_hook(target: Target, deleter: Hook, plan: ApplyPlan) -> Ris
     if target.difference == SAME or name in map(ObjectName.of, plan.manifests.cron_jobs):
         return _risk_of_next_pod(name, deleter)
     origin = _describe_deleted(name, f"a new pod of {name} would not start", deleter)
-    return risk_of_deploy_order(_topic_of(ObjectName(*deleter.key)), origin)
+    return risk_of_stopped_pods(_topic_of(ObjectName(*deleter.key)), origin)
 
 
 def _issue_of_workload(target: Target, hook: Hook, plan: ApplyPlan) -> Issue | None:
@@ -132,7 +132,7 @@ def _issue_of_workload(target: Target, hook: Hook, plan: ApplyPlan) -> Issue | N
     starts_now = target.difference != SAME and not is_scheduled
     if step and not step.creates and starts_now:
         origin = _describe_deleted(name, headline, hook)
-        return risk_of_deploy_order(_topic_of(needed), origin)
+        return risk_of_stopped_pods(_topic_of(needed), origin)
 
     is_created = step or not cycle.is_only_hook(hook.key)
     exists = True if is_created or not starts_now else _exists_before(needed, plan)
@@ -140,14 +140,14 @@ def _issue_of_workload(target: Target, hook: Hook, plan: ApplyPlan) -> Issue | N
     if exists is False and hook.is_run_by_helm and not hook.is_in_later_upgrade:
         return _stuck_if(late, "Helm waits for it, as with --wait")
     if exists is False:
-        return risk_of_deploy_order(_topic_of(needed), late)
+        return risk_of_stopped_pods(_topic_of(needed), late)
 
     keeps_running = not runs_to_completion(target.item)
     deleter = cycle.deleted_after_apply(hook.key)
     if needed.kind == _CLAIM_KIND and keeps_running and deleter and exists:
         why = f"is deleted as a {deleter.event} hook, and Helm waits in vain until it is gone"
         origin = _describe(name, f"{name} would keep the deploy from ending", needed, why)
-        return risk_of_deploy_order(RiskTopic.UNUSABLE_CLAIM, origin)
+        return risk_of_stopped_pods(RiskTopic.UNUSABLE_CLAIM, origin)
     if (keeps_running or is_scheduled) and (final_deleter := cycle.final_deleter(hook.key)):
         return _risk_of_next_pod(name, final_deleter)
     if exists is None and not plan.before.is_invented:
@@ -278,7 +278,7 @@ def _topic_of(needed: ObjectName) -> RiskTopic:
 
 def _stuck_if(origin: RiskOrigin, condition: str) -> Risk:
     origin = replace(origin, headline=f"{origin.headline} if {condition}")
-    return risk_of_deploy_order(RiskTopic.MAY_STOP, origin)
+    return risk_of_stopped_pods(RiskTopic.MAY_STOP, origin)
 
 
 def issues_of_left_hooks(plan: ApplyPlan) -> Iterator[Issue]:
@@ -310,7 +310,7 @@ def _issue_of_left_hook(hook: Hook, plan: ApplyPlan) -> Issue | None:
         grounds=Grounds.only(),
     )
     if is_left and is_refused:
-        return risk_of_deploy_order(RiskTopic.POD_REFUSED, origin)
+        return risk_of_stopped_pods(RiskTopic.POD_REFUSED, origin)
     if is_left is False or plan.before.is_invented:
         return None
     headline = f"as a {hook.event} hook, {name} may not be created"

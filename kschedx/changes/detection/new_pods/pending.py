@@ -102,7 +102,7 @@ def _notes(
             live for other in others for live in other.live if live.node in shortage.nodes
         )
         if any(pods.before.get(Pod, live.key) is None for live in in_the_way):
-            yield Row(Label.NOTE, "other new pods of these manifests take part of the room")
+            yield Row(Label.NOTE, "other new pods of this change take part of the room")
     workload = pods.target.workload
     if workload and workload.has_ordinals and len(pods.without_node) != missing:
         names = join_names([live.pod.name for live in pods.without_node])

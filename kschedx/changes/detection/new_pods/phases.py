@@ -7,7 +7,6 @@ awaits on its own, such as a group of Helm hooks or one stage of an Argo Workflo
 from kschedx.changes.deploy.manifests.plan import ApplyPlan
 from kschedx.changes.deploy.manifests.simulated import ManifestApply
 from kschedx.changes.detection.detectors.table import find_issues
-from kschedx.changes.detection.failed_starts import new_start_obstacles
 from kschedx.changes.detection.new_pods.analysis import NewPodAnalysis
 from kschedx.changes.detection.result import AssessmentOptions, ChangeResult
 from kschedx.changes.verdicts.risk import Issue
@@ -16,16 +15,11 @@ from kschedx.changes.verdicts.risk import Issue
 def assess_new_pods(analysis: NewPodAnalysis) -> ChangeResult:
     """Return the result for the new pods only, without the rollouts and what follows them."""
     applied = analysis.applied
-    as_it_stands = analysis.options.reports_existing_problems
-    start_obstacles = new_start_obstacles(
-        applied.targets, applied.start_obstacles, as_it_stands=as_it_stands
-    )
     return ChangeResult(
         options=AssessmentOptions(looks_ahead=False),
         detect=find_issues,
         runs=[applied],
         effects=(),
-        start_obstacles=tuple(start_obstacles),
         pods_outside_runs=analysis.new_pods,
         resource_changes=applied.plan.resource_changes,
         unknown_field_clauses=tuple(applied.plan.unknown_field_clauses),

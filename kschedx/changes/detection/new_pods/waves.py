@@ -14,7 +14,7 @@ from typing import Final
 from kschedx.changes.deploy.manifests.plan import ApplyPlan
 from kschedx.changes.deploy.target import KINDS_WITH_PODS
 from kschedx.changes.detection import suspects
-from kschedx.changes.detection.detectors.stuck import risk_of_deploy_order
+from kschedx.changes.detection.detectors.stuck import risk_of_stopped_pods
 from kschedx.changes.detection.facts import ClaimBeforePods, NeedsLaterWave
 from kschedx.changes.verdicts.origin import Grounds, RiskOrigin
 from kschedx.changes.verdicts.risk import Risk, RiskTopic
@@ -153,7 +153,7 @@ def _check_claim(plan: ApplyPlan, claim: PersistentVolumeClaim) -> Iterator[Risk
         grounds=Grounds.only(wave_of_pods),
         about="sync wave",
     )
-    yield risk_of_deploy_order(RiskTopic.UNUSABLE_CLAIM, origin)
+    yield risk_of_stopped_pods(RiskTopic.UNUSABLE_CLAIM, origin)
 
 
 def _early_workload_risk(manifests: Manifests, workload: ObjectName, needed: ObjectName) -> Risk:
@@ -177,7 +177,7 @@ def _early_workload_risk(manifests: Manifests, workload: ObjectName, needed: Obj
         suspect_fields=tuple(suspects.claim_name_fields(needed.name)) if is_claim else (),
         about="sync wave",
     )
-    return risk_of_deploy_order(topic, origin)
+    return risk_of_stopped_pods(topic, origin)
 
 
 def _wave_number(manifests: Manifests, name: ObjectName) -> int:
