@@ -162,3 +162,16 @@ def test_quota_for_a_rollout_with_on_delete_is_enough_for_the_old_pods_too():
     fix = of_cell("why", "over-quota.on-delete").fix("raise-quota")
 
     assert "to 1400m" in fix.action  # 3 pods of 450m
+
+
+def test_the_effects_of_try_have_the_victims_of_an_operators_pods():
+    options = cluster_options(QUESTIONS["reports/preempted-in-a-full-zone"])
+    script = (
+        "kubectl create priorityclass high-600 --value=600 && "
+        "kubectl patch prometheus.monitoring.coreos.com/main -n observe --type=merge "
+        """-p '{"spec":{"priorityClassName":"high-600"}}'"""
+    )
+
+    (effect,) = json.loads(ask("try", *options, "--no-fixes", "-o", "json", script).out)["effects"]
+
+    assert (effect["workload"]["name"], effect["disruptions"]) == ("query-api", ["preempted"])

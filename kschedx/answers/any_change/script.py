@@ -41,6 +41,7 @@ from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.detection.runs import as_script_run
 from kschedx.changes.scenarios.rollout.analysis import ready_clause
 from kschedx.changes.scenarios.summary import Summary
+from kschedx.changes.verdicts.assessment import Assessment
 from kschedx.changes.verdicts.outcomes import change_outcome
 from kschedx.changes.verdicts.risk import ChangeOutcome, RiskCode, Verdict
 from kschedx.model.api.meta import DEFAULT_NAMESPACE
@@ -51,6 +52,7 @@ from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.model.snapshot.wanted_kind import WantedKind
 from kschedx.output.reports.settled import OnSettled, Settled, ignore_unfinished
 from kschedx.output.reports.what_if import BrokenWorkload, ScriptReport, TriedCommand
+from kschedx.replay.simulate.effect import Effect, worst_first, worst_per_workload
 from kschedx.replay.simulate.effect_reader import workload_of_event
 from kschedx.replay.simulate.initial_state import SIMULATED_UID_PREFIX
 
@@ -115,7 +117,7 @@ def try_script(
             cause=(main_summary(result) or Summary()).cause or assessment.reason,
             rows=card_rows_with_grace_periods(result, *setup.doubt_rows(snapshot), *fix_rows),
             outlook=" ".join(filter(None, sentences)),
-            effects=result.effects,
+            effects=_effects_with_parts(result, assessment),
             assumptions=(
                 describe_timing(options.timing),
                 _AT_ONCE,
@@ -217,6 +219,17 @@ def _assess(
         ScriptRun.of(plane, snapshot, script, options.timing),
         replace(options, lists_obstacles=True),
     )
+
+
+def _effects_with_parts(result: ChangeResult, assessment: Assessment) -> tuple[Effect, ...]:
+    """Return the effects of the script, and the losses that only a separate simulation shows.
+
+    The new pods of an operator, for example, are simulated apart from the commands.
+    """
+    known = {effect.owner for effect in result.effects}
+    of_risks = (risk.effect for risk in assessment.risks if risk.effect)
+    others = [item for item in of_risks if item.has_ready_pod_drop and item.owner not in known]
+    return worst_first([*result.effects, *worst_per_workload(others)]) if others else result.effects
 
 
 def _prediction(result: ChangeResult, run: SimulatedScript) -> str:
