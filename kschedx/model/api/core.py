@@ -73,6 +73,11 @@ class Service(Object, frozen=True, kw_only=True):
     spec: ServiceSpec = ServiceSpec()
 
     @property
+    def is_headless(self) -> bool:
+        """Whether the Service has no address, so that clients connect to the pods themselves."""
+        return self.spec.cluster_ip == HEADLESS
+
+    @property
     def has_endpoints(self) -> bool:
         """Whether Kubernetes keeps the endpoints of the Service up to date."""
         return bool(self.spec.selector) and self.spec.type != "ExternalName"

@@ -17,7 +17,7 @@ from kschedx.changes.detection.links.pod_addresses import UsedAddress, addresses
 from kschedx.changes.verdicts.origin import RiskOrigin, SuspectField
 from kschedx.changes.verdicts.repairs import Repair
 from kschedx.changes.verdicts.risk import Doubt, DoubtCode
-from kschedx.model.api.core import HEADLESS, Service, ServicePort
+from kschedx.model.api.core import Service, ServicePort
 from kschedx.model.api.pod_links import ServiceAddress
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.snapshot.admission.pod_links import pod_links_of
@@ -75,7 +75,7 @@ def is_touched_by(changed: ChangedObject) -> bool:
 
 def _has_cluster_ip(service: Service) -> bool:
     """Return whether only the Service's ports answer. Any other Service is just a name in DNS."""
-    return service.spec.type != "ExternalName" and service.spec.cluster_ip != HEADLESS
+    return service.spec.type != "ExternalName" and not service.is_headless
 
 
 def _port_numbers(service: Service) -> set[int]:
@@ -197,7 +197,7 @@ def _names_deleted_service(used: UsedAddress, change: LinkedChange) -> bool:
     """Return whether a new address, as of a renamed workload, would have led to a Service."""
     name, address = used.service_name, used.address
     service = change.before.get(Service, name.namespace, name.name)
-    if service is None or (address.is_of_one_pod and service.spec.cluster_ip != HEADLESS):
+    if service is None or (address.is_of_one_pod and not service.is_headless):
         return False
     # With another number, a short name such as redis:7 is rather an image.
     return address.form != "short" or address.port in (0, *_port_numbers(service))

@@ -30,7 +30,7 @@ from kschedx.changes.detection.links.policy_rules import (
     may_contain_pods,
 )
 from kschedx.changes.detection.links.service_ports import target_of
-from kschedx.model.api.core import HEADLESS, Namespace, Service, ServicePort
+from kschedx.model.api.core import Namespace, Service, ServicePort
 from kschedx.model.api.meta import LabelSelector
 from kschedx.model.api.network_policies import NetworkPolicy, NetworkPolicyPeer
 from kschedx.model.api.pod import Pod
@@ -110,7 +110,7 @@ def _ports_of(used: UsedAddress, service: Service) -> Sequence[ServicePort]:
     """Return the ports of a Service that an address may lead to."""
     number = used.address.port
     ports = service.spec.ports
-    if service.spec.cluster_ip != HEADLESS:
+    if not service.is_headless:
         named = [port for port in ports if port.port == number]
         return named if named or (number and not used.address.is_port_implied) else ports
     # The name of a headless Service leads straight to its pods, so no port is translated.

@@ -24,7 +24,7 @@ from kschedx.changes.detection.links.pod_addresses import addresses_of, used_add
 from kschedx.changes.detection.links.pod_ports import declared_port, declared_ports, moved_port
 from kschedx.changes.detection.links.policy_rules import Direction
 from kschedx.changes.detection.links.service_ports import target_of
-from kschedx.model.api.core import HEADLESS, Namespace, Service
+from kschedx.model.api.core import Namespace, Service
 from kschedx.model.api.network_policies import NetworkPolicy
 from kschedx.model.api.routes import GatewayRoute, Ingress
 
@@ -140,7 +140,7 @@ def _misses_port_of_pods(connection: Connection, earlier: Connection, change: Li
     if port.protocol != was.protocol:
         return declared_port(pods.spec, port.number, was.protocol) is not None
     service = change.after.get(Service, connection.service.namespace, connection.service.name)
-    if service is None or service.spec.cluster_ip == HEADLESS:  # its clients choose the port
+    if service is None or service.is_headless:  # its clients choose the port
         return False
     is_still_declared = declared_port(old_spec, was.number, was.protocol) and (
         declared_port(pods.spec, was.number, was.protocol)

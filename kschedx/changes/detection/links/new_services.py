@@ -24,7 +24,7 @@ def is_touched_by(changed: ChangedObject) -> bool:
 
 def _has_only_names(service: Service) -> bool:
     # The clients of a headless Service choose their own port.
-    if not service.has_endpoints or service.spec.cluster_ip == "None":
+    if not service.has_endpoints or service.is_headless:
         return False
     targets = [port.target_port for port in service.spec.ports]
     return bool(targets) and all(target and isinstance(target, str) for target in targets)

@@ -10,7 +10,7 @@ from typing import Final, NamedTuple
 from kschedx.changes.detection.links.cluster import LinkedCluster, PodSource
 from kschedx.changes.detection.links.link import LinkEnd
 from kschedx.changes.verdicts.origin import SuspectField
-from kschedx.model.api.core import HEADLESS, Service
+from kschedx.model.api.core import Service
 from kschedx.model.api.meta import Object
 from kschedx.model.api.pod_links import ServiceAddress
 from kschedx.model.cluster.wording.references import ObjectName
@@ -80,7 +80,7 @@ def addresses_of(client: PodSource, cluster: LinkedCluster) -> Iterator[UsedAddr
         namespace = address.namespace or client.name.namespace
         service = cluster.get(Service, namespace, address.service)
         # Only a headless Service has names for its pods.
-        is_misread = service and address.is_of_one_pod and service.spec.cluster_ip != HEADLESS
+        is_misread = service and address.is_of_one_pod and not service.is_headless
         if not is_misread:
             name = ObjectName(Service.kind_name, namespace, address.service)
             yield UsedAddress(client, address, name, service)

@@ -298,7 +298,7 @@ class _KeptService(Record, dict=True):
         workload, pod = backend
         name = ObjectName.of(self.new)
         cause = f"its targetPort names no port of the pods of {workload}"
-        if self.new.spec.cluster_ip == "None":
+        if self.new.is_headless:
             # The clients of a headless Service connect to the pods themselves.
             what = f"would lose its port {port.port} for clients that look the port up"
             return service_doubt(

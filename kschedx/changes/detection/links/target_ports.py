@@ -121,7 +121,7 @@ class _Ends(Record):
     @property
     def is_headless(self) -> bool:
         """Whether clients connect to the pods themselves, mostly with a port of their own."""
-        return self.service.spec.cluster_ip == "None"
+        return self.service.is_headless
 
     @property
     def moved_port(self) -> DeclaredPort | None:
@@ -261,7 +261,7 @@ def explain_protocol(old: Link | None, new: Link, change: LinkedChange) -> Broke
     earlier = change.before.get(Service, key.service.namespace, key.service.name)
     service = change.after.get(Service, key.service.namespace, key.service.name)
     pods = change.after.pod_source(key.pods)
-    if not (earlier and service and pods) or service.spec.cluster_ip == "None":
+    if not (earlier and service and pods) or service.is_headless:
         return None
     for port in service.spec.ports:
         was = target_of(port) == key.number and _with_lost_protocol(port, earlier, service)

@@ -209,7 +209,7 @@ def needs_dual_stack(proposal: Proposal, cluster: Snapshot) -> Iterator[InvalidF
     new_policy = value_at(proposal.after.document, field)
     if new_policy != "RequireDualStack" or old_policy == new_policy:
         return
-    is_headless = value_at(proposal.after.document, "spec.clusterIP") == "None"
+    is_headless = value_at(proposal.after.document, "spec.clusterIP") == HEADLESS
     if is_headless or cluster.is_invented:
         return
     if not any(len(service.spec.ip_families) > 1 for service in cluster.all(Service).values()):
