@@ -14,7 +14,6 @@ from kschedx.model.api.policy import ResourceQuota
 from kschedx.model.api.quantity import CPU, MEMORY, show_amount
 from kschedx.model.cluster.nodes.pools import pools_of
 from kschedx.model.cluster.views.cluster_view import ClusterView
-from kschedx.model.cluster.views.node_view import NodeView
 from kschedx.model.cluster.views.pod_view import PodView
 from kschedx.model.cluster.workloads.ownership import is_one_per_node
 from kschedx.replay.engine.scheduler import Ability, Scheduler
@@ -92,17 +91,10 @@ def _count_fitting(pod: PodView, cluster: ClusterView, scheduler: Scheduler) -> 
         return 0, True
     count = 0
     for node in filter(rules.fits, nodes):
-        count += 1 if pod.host_ports else _copies_on(node, pod)  # a node has each port once
+        count += 1 if pod.host_ports else node.free_places_for(pod)  # a node has each port once
         if count >= _MAX_COUNTED:
             return _MAX_COUNTED, False
     return count, True
-
-
-def _copies_on(node: NodeView, pod: PodView) -> int:
-    """Return how many copies of the pod the node's free resources and pod slots can hold."""
-    slots = node.allocatable.get("pods", 0) - len(node.pods)
-    requests = ((name, need) for name, need in pod.requests.items() if need > 0)
-    return min([slots, *(node.free(name) // need for name, need in requests)])
 
 
 def _count_by_placing(pod: PodView, cluster: ClusterView, scheduler: Scheduler) -> tuple[int, bool]:

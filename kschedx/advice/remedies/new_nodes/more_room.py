@@ -6,6 +6,7 @@ comes from edits: a new node, an uncordon, a higher limit of an autoscaler, or t
 pod to another node.
 """
 
+import math
 from collections.abc import Callable, Collection, Iterator, Sequence
 from functools import cached_property, partial
 from typing import Final
@@ -43,6 +44,8 @@ from kschedx.replay.engine.scheduler import Scheduler
 
 _MAX_ROUNDS: Final = 16
 """How often the search adds room. Each round may double the number of one kind of node."""
+_MAX_NODES_BY_DOUBLING: Final = 16
+"""Doubling finds up to this many nodes in a few simulations. Larger numbers are estimated."""
 
 
 class SimulationEnding(Record):
@@ -53,6 +56,10 @@ class SimulationEnding(Record):
     """Returns the evidence on why a pod stays Pending, or None if no pod does."""
     competitor: Pod | None = None
     """A pod that has taken the Pending pod's room. It gets a new node if the Pending pod cannot."""
+    missing_pods: int = 0
+    """The number of pods that have yet to get a node, created or not; 0 if that is unknown."""
+    spare_places: int = 0
+    """The number of further replicas that their nodes have room for; 0 if that is unknown."""
 
 
 class RoomSearch(Record, dict=True):
@@ -80,17 +87,52 @@ class RoomSearch(Record, dict=True):
 
         The search begins with `edits`, and adds room to them.
         """
+        earlier_edits = edits
         for _ in range(_MAX_ROUNDS):
             ending = self.simulate(edits)
             if ending.is_solved:
-                # The doubling may have added too many nodes.
+                # The doubling or the estimate may have added too many nodes.
+                edits = self._without_spare_nodes(earlier_edits, edits)
                 edits = minimize_amounts(edits, lambda fewer: self.simulate(fewer).is_solved)
                 edits = tuple(self._tie_to_zone_if_needed(edit, edits) for edit in edits)
                 return with_whole_resizes(edits, self.cluster)
-            edits = self._add_room(edits, ending)
-            if not edits:
+            extended = self._add_room(edits, ending)
+            if not extended:
                 break
+            estimated = self._with_estimated_count(earlier_edits, edits, extended)
+            earlier_edits = edits
+            edits = estimated
         return ()
+
+    def _with_estimated_count(self, earlier: Edits, last: Edits, doubled: Edits) -> Edits:
+        """Return `doubled` with as many nodes as the last two simulations suggest, if it is many.
+
+        If the second node has placed 2 more pods than the first, and 270 are still missing, the
+        change needs another 135 nodes. Doubling and halving would take 16 simulations to find that.
+        """
+        match earlier, last, doubled:
+            case [AddNode() as fewer], [AddNode() as more], [AddNode() as edit]:
+                missing = self.simulate(last).missing_pods
+                placed = self.simulate(earlier).missing_pods - missing
+                if missing > 0 and placed > 0:
+                    count = more.count + math.ceil(missing * (more.count - fewer.count) / placed)
+                    if count > _MAX_NODES_BY_DOUBLING:
+                        return (replace(edit, count=min(count, self.max_nodes)),)
+        return doubled
+
+    def _without_spare_nodes(self, failed: Edits, solved: Edits) -> Edits:
+        """Return `solved` without the nodes that its unused room amounts to, if that works too."""
+        match failed, solved:
+            case [AddNode() as fewer], [AddNode() as edit] if edit.count > _MAX_NODES_BY_DOUBLING:
+                spare = self.simulate(solved).spare_places
+                gained = self.simulate(failed).missing_pods + spare
+                count = edit.count - round(spare * (edit.count - fewer.count) / max(gained, 1))
+                # The estimate is rough. One node fewer has to be simulated in any case.
+                for guess in (count - 1, count, count + 1):
+                    milder = (replace(edit, count=guess),)
+                    if guess > fewer.count and self.simulate(milder).is_solved:
+                        return milder
+        return solved
 
     def _tie_to_zone_if_needed(self, edit: Edit, edits: Edits) -> Edit:
         """Return `edit` with `is_zone_required` set if its new nodes would not help in every zone.

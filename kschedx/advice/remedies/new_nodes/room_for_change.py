@@ -58,7 +58,10 @@ def _build_search(goal: GoalSearch, owners: Sequence[Owner]) -> RoomSearch:
         is_solved = tried.reaches_goal and not tried.pending_pods(other_owners)
         live_thieves = (tried.run.world.store.pods.get(thief.pod) for thief in thieves)
         competitor = next((live.pod for live in live_thieves if live), None)
-        return SimulationEnding(is_solved, partial(_explain_pending_pod, tried, owners), competitor)
+        explain = partial(_explain_pending_pod, tried, owners)
+        missing_pods = _count_missing_pods(tried, owners)
+        spare_places = _count_spare_places(tried) if is_solved else 0
+        return SimulationEnding(is_solved, explain, competitor, missing_pods, spare_places)
 
     # The nodes that pods have left in the change are copied by preference, the latest first.
     vacated_nodes = [
@@ -83,6 +86,25 @@ def _build_search(goal: GoalSearch, owners: Sequence[Owner]) -> RoomSearch:
         world.lost_zones,
         drain.maintenance.selector if drain else None,
     )
+
+
+def _count_missing_pods(tried: SimulatedEdits, owners: Sequence[Owner]) -> int:
+    """Return how many pods have yet to get a node. A stuck rollout has not created them all."""
+    if tried.rollout is None:
+        return len(tried.pending_pods(owners))
+    run = tried.rollout.worst_run
+    return run.desired_count - sum(bool(live.node) for live in run.new_pods)
+
+
+def _count_spare_places(tried: SimulatedEdits) -> int:
+    """Return how many more of the workload's pods would fit their nodes, by requests alone."""
+    world = tried.world
+    places = 0
+    pod_by_node = {live.node: live.view for live in world.store.pods_of_workload(tried.owner)}
+    for name, pod in pod_by_node.items():
+        if node := world.cache.node(name):
+            places += max(node.free_places_for(pod), 0)
+    return places
 
 
 def _explain_pending_pod(tried: SimulatedEdits, owners: Sequence[Owner]) -> Evidence | None:

@@ -54,6 +54,12 @@ class NodeView:
             self.allocatable.get(name, 0) // need for name, need in needs.items() if need > 0
         )
 
+    def free_places_for(self, pod: PodView) -> int:
+        """Return how many copies of the pod the node's free resources and pod slots can hold."""
+        slots = self.allocatable.get(PODS, 0) - len(self.pods)
+        requests = ((name, need) for name, need in pod.requests.items() if need > 0)
+        return min([slots, *(self.free(name) // need for name, need in requests)])
+
     def free(self, resource: str) -> int:
         """Return the amount of the resource that no pod requests; negative if they request more."""
         return self.allocatable.get(resource, 0) - self.requested.get(resource, 0)
