@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import platform
+import subprocess
 from datetime import date
 from pathlib import Path
 
@@ -33,7 +34,8 @@ Each command runs as a user would run it, with its text output. It also searches
 its row says "without fixes", which stands for `--no-fixes`. The clusters are generated, and are
 read from a file unless the row says "live".
 
-All figures come from one run of `make bench` on {today}, with {machine}.{remark}
+All figures come from one run of `make bench` for the commit {commit}, on {today}.
+The machine had {machine}.{remark}
 
 A time is the median of a command's runs, and the column *runs* says how many there were. Shared
 virtual machines differ by a factor of two or more, also from one minute to the next. So expect
@@ -78,6 +80,7 @@ def page(results: Results, load: float) -> str:
     busy = f" Other programs kept the machine busy (load {load:.1f}), so the times are too high."
     text = PAGE.format(
         remark=busy if load > IDLE_LOAD else "",
+        commit=_current_commit(),
         today=date.today(),
         machine=_describe_machine(),
         version=VERSION,
@@ -85,6 +88,12 @@ def page(results: Results, load: float) -> str:
     )
     failures = by_name["failures"]
     return f"{text}\n## What could not be measured\n\n{failures}\n" if failures else text
+
+
+def _current_commit() -> str:
+    command = ["git", "rev-parse", "--short=9", "HEAD"]
+    done = subprocess.run(command, cwd=Path(__file__).parent, capture_output=True, check=False)
+    return done.stdout.decode().strip() or "of an archive"
 
 
 def _describe_machine() -> str:
