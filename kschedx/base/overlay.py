@@ -112,6 +112,11 @@ class Overlay[V](Mapping[str, V]):
         """A plain copy. Only a caller that looks at all entries pays for it."""
         return _copy_with(self.base, self.changed, self.removed)
 
+    @cached_property
+    def positions_in_changes(self) -> dict[str, int]:
+        """The position of each key in `changed`."""
+        return _positions(self.changed)
+
     def applied_to(self, part: Mapping[str, V], prefix: str) -> Mapping[str, V]:
         """Return this mapping's entries whose keys begin with `prefix`.
 
@@ -152,8 +157,24 @@ def updated_mapping[V](
     if deleted:
         removed_from_base = old.removed.union(filter(old.base.__contains__, deleted))
     new = Overlay(old.base, _copy_with(old.changed, changed, deleted), removed_from_base, size)
-    new.version = _Version(old.version, tuple(dict.fromkeys([*removed, *changed])))
+    if old is items:  # Otherwise, there is no earlier version to compare with.
+        new.version = _Version(old.version, tuple(dict.fromkeys([*removed, *changed])))
     return new
+
+
+def values_for[V](items: Mapping[str, V], keys: Collection[str]) -> Iterator[V | None]:
+    """Return the value of each key, or None. For an Overlay, this is faster than `get`."""
+    if type(items) is Overlay and items.removed.isdisjoint(keys):
+        return map(items.changed.get, keys, map(items.base.get, keys), strict=False)
+    return map(items.get, keys)
+
+
+def _with_other_value[V](
+    keys: Collection[str], before: Mapping[str, V], after: Mapping[str, V]
+) -> list[str]:
+    """Return those of `keys` whose value is not the same object in both mappings."""
+    differs = map(is_not, values_for(before, keys), values_for(after, keys), strict=False)
+    return list(compress(keys, differs))
 
 
 def changed_keys[V](before: Mapping[str, V], after: Mapping[str, V]) -> list[str]:
@@ -177,7 +198,7 @@ def changed_keys[V](before: Mapping[str, V], after: Mapping[str, V]) -> list[str
             [*_compare_all_entries(old.changed, new.changed), *removed_in_only_one]
         )
         new.last_comparison = old.version, candidates
-    return [key for key in candidates if before.get(key) is not after.get(key)]
+    return _with_other_value(candidates, before, after)
 
 
 def changed_keys_in_any_order[V](before: Mapping[str, V], after: Mapping[str, V]) -> list[str]:
@@ -196,7 +217,7 @@ def changed_keys_in_any_order[V](before: Mapping[str, V], after: Mapping[str, V]
             version = version.previous
     if version is not before.version:
         return changed_keys(before, after)
-    return [key for key in dict.fromkeys(candidates) if before.get(key) is not after.get(key)]
+    return _with_other_value(dict.fromkeys(candidates), before, after)
 
 
 def _compare_all_entries[V](before: Mapping[str, V], after: Mapping[str, V]) -> list[str]:
@@ -219,7 +240,6 @@ class KeyOrder:
 
     def __init__(self) -> None:
         self._positions = cached_for_last(_positions)
-        self._positions_in_changes = cached_for_last(_positions)
 
     def sort(self, keys: Collection[str], items: Mapping[str, object]) -> list[str]:
         """Return these keys of `items` in the order that they have there."""
@@ -233,7 +253,7 @@ class KeyOrder:
         in_base_order = sorted(filterfalse(appended.__contains__, keys), key=positions.__getitem__)
         if not appended:
             return in_base_order
-        later_positions = self._positions_in_changes(overlay.changed)
+        later_positions = overlay.positions_in_changes
         added = filter(later_positions.__contains__, appended)
         return [*in_base_order, *sorted(added, key=later_positions.__getitem__)]
 

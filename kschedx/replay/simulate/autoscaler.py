@@ -15,7 +15,7 @@ Differences: every new node starts successfully, unless the snapshot shows that 
 to start. A broken autoscaler adds none. Nodes are never removed.
 """
 
-from collections.abc import Callable, Collection, Hashable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, Mapping, Sequence
 from functools import cache, partial
 from itertools import filterfalse
 from typing import Final
@@ -295,10 +295,17 @@ class AutoscalerLoop:
             or self._is_unchanged_since_last_sync()
         ):
             return
-        waiting = self._pods_needing_node()
-        if waiting and self._scan_state(waiting) != self._state_at_last_scan:
+        if self._is_scan_due():
             self._scan_planned = True
             self._world.event_queue.add(self._world.now + SCAN_SECONDS, AUTOSCALER, self._scan)
+
+    def _is_scan_due(self) -> bool:
+        """Return whether a pod needs a node, and something has changed since the last scan."""
+        _, changed_at = self._state_at_last_scan
+        if changed_at != self._world.pods_changed_at:  # there is no need to list all pods
+            return next(self._pods_needing_node(), None) is not None
+        waiting = list(self._pods_needing_node())
+        return bool(waiting) and self._scan_state(waiting) != self._state_at_last_scan
 
     def _is_unchanged_since_last_sync(self) -> bool:
         """Return whether only budgets have changed since the previous call, and note the state."""
@@ -313,12 +320,12 @@ class AutoscalerLoop:
             return False
         return previous_snapshot.differs_only_in([PodDisruptionBudget], world.snapshot)
 
-    def _scan_state(self, waiting: Mapping[str, LivePod]) -> tuple[object, Seconds]:
+    def _scan_state(self, waiting: Iterable[LivePod]) -> tuple[object, Seconds]:
         """Return what must change before another scan is worth planning."""
-        return tuple(live.uid for live in waiting.values()), self._world.pods_changed_at
+        return tuple(live.uid for live in waiting), self._world.pods_changed_at
 
-    def _pods_needing_node(self) -> dict[str, LivePod]:
-        """Return the pending pods that still need a new node, by pod key.
+    def _pods_needing_node(self) -> Iterator[LivePod]:
+        """Yield the pending pods that still need a new node.
 
         A pod is left out if it is stranded, if a node is already starting for it, if it has a
         nominated node, or if the scheduler does not try it, as with a scheduling gate.
@@ -327,22 +334,21 @@ class AutoscalerLoop:
         served = {key for ordered in self._starting_nodes.values() for key in ordered.pod_keys}
         waiting = world.cache.pending_pods
         not_stranded = filterfalse(self._stranded.__contains__, waiting)
-        pods: dict[str, LivePod] = {}
+        cluster = world.cluster
         for key in filterfalse(served.__contains__, not_stranded):
             view = waiting[key]
             if view.pod.status.nominated_node_name:
                 continue
-            if world.scheduler.pre_enqueue_rejection(view, world.cluster) is None:
-                pods[key] = world.store.pods[key]
-        return pods
+            if world.scheduler.pre_enqueue_rejection(view, cluster) is None:
+                yield world.store.pods[key]
 
     def _scan(self) -> None:
         """Ask the autoscaler's model about the pending pods, and order the nodes that it plans."""
         world = self._world
         self._scan_planned = False
         self._last_synced = None
-        waiting = self._pods_needing_node()
-        self._state_at_last_scan = self._scan_state(waiting)
+        waiting = {live.key: live for live in self._pods_needing_node()}
+        self._state_at_last_scan = self._scan_state(waiting.values())
         pods = []
         for live in waiting.values():
             unused_nodes = sum(map(self._is_unused, self._nodes_by_pod_uid.get(live.uid, ())))
@@ -518,8 +524,8 @@ class AutoscalerLoop:
             if key in world.store.pods and not world.store.pods[key].node
         ]
         cluster = current_cluster_view(world).with_objects([*new_objects, *placed_pods])
-        stranded = sorted(self._stranded.intersection(cluster.waiting))
-        return cluster.without_objects(Pod, stranded) if stranded else cluster
+        stranded = self._stranded.intersection(cluster.waiting)
+        return cluster.without_pending_objects(stranded) if stranded else cluster
 
     def _join(self, added_nodes: Sequence[AddedNode]) -> None:
         """Add ordered nodes to the cluster once they have started."""

@@ -133,7 +133,7 @@ class _FailingAttempts:
             return None  # most pods under test fit at their first attempt
         if (key := world.equivalence_key(pod)) not in self._decisions:
             decision = _decide(world, pod)
-            if decision.unknown_reason or _changes_something(decision):
+            if not self._only_fails(pod, decision):
                 return None
             self._decisions[key] = decision
             self._facts[key] = _facts_of_failure(decision)
@@ -141,6 +141,18 @@ class _FailingAttempts:
             event = SimulationEvent(world.now, _UNSCHEDULABLE, live, "", workload, self._facts[key])
             self._events[pod.key] = event
         return self._decisions[key].rejecting_plugins
+
+    def _only_fails(self, pod: PodView, decision: Decision) -> bool:
+        """Return whether nothing but the pod's return to the queue follows from the decision."""
+        if decision.best_nodes or decision.unknown_reason:
+            return False
+        if decision.preemption is None:
+            return True
+        # Even a preemption that finds no victim can end a nomination, or lead to a choice: in
+        # `_choose_among_equals`, `_choose_by_backoff` or `_apply_decision`.
+        world = self._world
+        may_choose = world.changes or world.has_races or world.evictions
+        return not (decision.preemption.nominatable_nodes or pod.is_nominated or may_choose)
 
     def record(self, failed_keys: Sequence[str]) -> None:
         """Do what `record_failure` does, for all the pods that have failed."""

@@ -73,6 +73,7 @@ def waiting_pod_competes(world: World) -> bool:
     placed = {live.owner or live.key: live for live in bound}
     still_waiting = filter(None, map(world.store.pods.get, world.cache.pending_pods))
     unplaced = {live.owner or live.key: live for live in still_waiting}
+    unplaced_from_snapshot = list(filter(world.initial.has_pod, unplaced.values()))
 
     for name, bindings in bindings_by_node.items():
         node = world.cluster.nodes[name]
@@ -84,7 +85,7 @@ def waiting_pod_competes(world: World) -> bool:
         if any(world.initial.has_pod(event.pod) for event in bindings):
             rivals = [*placed.values(), *unplaced.values()]
         else:
-            rivals = list(filter(world.initial.has_pod, unplaced.values()))
+            rivals = unplaced_from_snapshot
         charge_work(Units.NODE_OR_POD_PASSED * len(rivals))
         for rival in rivals:
             is_of_other_workload = winners != {world.store.workload_of(rival) or rival.key}

@@ -121,6 +121,29 @@ def test_pending_pod_is_not_checked_against_each_failed_node(tmp_path, function)
     assert many[function] == few[function]
 
 
+def test_failed_nodes_are_ruled_out_together_for_a_pod_that_waits(tmp_path):
+    few, many = (
+        calls_for_loss_of_zone(tmp_path, large_zone_and_waiting_pod(count))
+        for count in (MANY, 2 * MANY)
+    )
+
+    function = "FilterResultCache._run_filters"
+    assert many[function] == few[function] > 0
+
+
+def test_pods_that_find_no_victim_fail_together(tmp_path):
+    def calls_for(count):
+        web = deployment("web", "1", "n0")
+        low = pod("low", "100m", on="n1", priority=-1)
+        waiting = [pod(f"large-{number}", "50") for number in range(count)]
+        return calls_for_loss_of_zone(tmp_path, [*nodes_in_zones(3), *web, low, *waiting])
+
+    few, many = map(calls_for, (FEW, MANY))
+
+    assert many["DecisionCache._decide_by_preemption"] > 0
+    assert many["_apply_decision"] == few["_apply_decision"]
+
+
 def test_full_nodes_are_ruled_out_once_for_all_workloads_with_the_same_requests(tmp_path):
     def calls_for(count):
         apps = [item for number in range(count) for item in deployment(f"app-{number}", "5", "n0")]

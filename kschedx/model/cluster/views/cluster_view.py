@@ -471,6 +471,15 @@ class ClusterView:
         ended = list(filter(None, map(self.snapshot.all(Pod).get, gone)))
         return self._without_pod_views(gone).with_snapshot(release_devices(ended, self.snapshot))
 
+    def without_pending_objects(self, keys: Collection[str]) -> ClusterView:
+        """Do what `without_objects` does for pods that are on no node, without searching there."""
+        stored = self.snapshot.all(Pod)
+        present = sorted(filter(stored.__contains__, keys))
+        snapshot = release_devices([stored[key] for key in present], self.snapshot)
+        waiting = {key: view for key, view in self.waiting.items() if key not in keys}
+        without_views = self._replace_nodes({}, waiting)
+        return without_views.with_snapshot(snapshot.without_object(Pod, *present))
+
     def _without_pod_views(self, keys: Collection[str]) -> ClusterView:
         """Remove these pods from their nodes and from `waiting`, but not from the snapshot."""
         hosts: list[str] = []

@@ -13,9 +13,10 @@ from collections.abc import Hashable, Mapping
 from functools import cached_property
 from typing import Final
 
+from kschedx.base.caching import cached_by_identity
 from kschedx.base.record import Record, replace
 from kschedx.model.api.node import PREFER_NO_SCHEDULE
-from kschedx.model.api.pod import Affinity, Pod, PodAffinity, Toleration
+from kschedx.model.api.pod import Affinity, Pod, PodAffinity, PodSpec, Toleration
 from kschedx.model.cluster.views.pod_view import replica_key, spec_text
 from kschedx.replay.autoscalers.karpenter.requirements import Requirements, requirements_of_pod
 from kschedx.replay.autoscalers.karpenter.room import ResourceAmounts
@@ -83,21 +84,31 @@ def relax(pod: Pod, *, tolerate_preferences: bool) -> Pod | None:
     Set `tolerate_preferences` if some NodePool has a PreferNoSchedule taint. Once all preferences
     are gone, the function then adds a toleration for such taints.
     """
-    affinity = pod.spec.affinity
-    relaxed = _relax_affinity(affinity) if affinity is not None else None
+    if (relaxed := _cached_relaxed_spec(pod.spec)) is not None:
+        return replace(pod, spec=relaxed)
+    if tolerate_preferences and TOLERATE_PREFER_NO_SCHEDULE not in pod.spec.tolerations:
+        return pod.with_spec(tolerations=(*pod.spec.tolerations, TOLERATE_PREFER_NO_SCHEDULE))
+    return None
+
+
+def _relaxed_spec(spec: PodSpec) -> PodSpec | None:
+    """Return the spec without an affinity term or a soft spread rule; None if all must stay."""
+    relaxed = _relax_affinity(spec.affinity) if spec.affinity is not None else None
     if relaxed is not None:
-        return pod.with_spec(affinity=relaxed)
-    spreads = pod.spec.topology_spread_constraints
+        return replace(spec, affinity=relaxed)
+    spreads = spec.topology_spread_constraints
     for index, constraint in enumerate(spreads):
         if constraint.when_unsatisfiable == "ScheduleAnyway":
             # Karpenter moves the last constraint into the gap, which affects what is dropped next.
             remaining = list(spreads)
             remaining[index] = remaining[-1]
             remaining.pop()
-            return pod.with_spec(topology_spread_constraints=tuple(remaining))
-    if tolerate_preferences and TOLERATE_PREFER_NO_SCHEDULE not in pod.spec.tolerations:
-        return pod.with_spec(tolerations=(*pod.spec.tolerations, TOLERATE_PREFER_NO_SCHEDULE))
+            return replace(spec, topology_spread_constraints=tuple(remaining))
     return None
+
+
+_cached_relaxed_spec: Final = cached_by_identity(_relaxed_spec, 4096)
+"""Gives each pass the same object, so that the caches that are keyed by a spec keep working."""
 
 
 def without_topology(pod: Pod) -> Pod:

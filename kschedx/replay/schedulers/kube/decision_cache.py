@@ -449,12 +449,9 @@ def _may_evict(pod: PodView, cluster: ClusterView, rejections: FilterResultCache
 
     For a nominated pod, this is always True, so that it gets a complete preemption.
     """
-    nodes_by_lowest_priority = cluster.by_lowest_priority
-    potential_nodes = rejections.outcomes.keys()
     return pod.is_nominated or any(
-        priority < pod.priority
-        and not potential_nodes.isdisjoint(nodes_by_lowest_priority[priority])
-        for priority in nodes_by_lowest_priority
+        priority < pod.priority and rejections.may_preempt_on(names)
+        for priority, names in cluster.by_lowest_priority.items()
     )
 
 

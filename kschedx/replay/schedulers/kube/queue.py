@@ -191,12 +191,12 @@ class SchedulingQueue(PriorityQueue):
         cache: dict[object, bool] = {}
         ignoring = plugins_ignoring(event, self.release)
         for entry in entries:
-            plugins = entry.rejecting_plugins - ignoring
-            if not plugins:
-                continue
-            key = plugins, id(entry.pod.pod.spec)
+            key = entry.rejecting_plugins, id(entry.pod.pod.spec)
             if key not in cache:
-                cache[key] = is_requeued_by_node_event(plugins, event, entry.pod, self.release)
+                plugins = entry.rejecting_plugins - ignoring
+                cache[key] = bool(plugins) and is_requeued_by_node_event(
+                    plugins, event, entry.pod, self.release
+                )
             if cache[key]:
                 yield entry
 

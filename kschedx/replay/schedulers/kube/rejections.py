@@ -15,11 +15,12 @@ from __future__ import annotations
 import copy
 from collections import Counter
 from collections.abc import Callable, Collection, Hashable, Iterable, Mapping, Sequence
+from collections.abc import Set as AbstractSet
 from functools import lru_cache
 from itertools import filterfalse
 from typing import Final
 
-from kschedx.base.overlay import changed_keys, changed_keys_in_any_order
+from kschedx.base.overlay import changed_keys, changed_keys_in_any_order, values_for
 from kschedx.base.record import Record
 from kschedx.base.work import Units, charge_work
 from kschedx.model.api.policy import PodDisruptionBudget
@@ -50,6 +51,8 @@ _MAX_CACHED_STATES: Final = 8
 
 A state is what the PreFilter plugins computed, such as the number of matching pods in each zone.
 """
+_MIN_NODES_TO_GROUP: Final = 16
+"""From how many changed nodes on it pays to rule them out a group at a time."""
 MAX_CACHED_VIEWS: Final = 2048
 """How many outdated entries a cache keyed by PodView or NodeView may hold before cleanup.
 
@@ -69,9 +72,8 @@ class NodeChanges(Record):
     def between(cls, old: Mapping[str, NodeView], new: Mapping[str, NodeView]) -> NodeChanges:
         names = changed_keys_in_any_order(old, new)
         with_same_object = set()
-        for name in names:
-            before = old.get(name)
-            after = new.get(name)
+        views = zip(names, values_for(old, names), values_for(new, names), strict=True)
+        for name, before, after in views:
             if before is not None and after is not None and before.node is after.node:
                 with_same_object.add(name)
         return cls(names, frozenset(with_same_object))
@@ -110,6 +112,8 @@ class FilterResultCache:
         """Names of the nodes whose taints, cordon or labels alone reject the pod."""
         self.outcomes: dict[str, FilterResult] = {}
         """The nodes on which preemption could help, by name. Every value is UNSCHEDULABLE."""
+        self._known_apart: AbstractSet[str] | None = None
+        """The last set of nodes for which `may_preempt_on` was false, as long as that holds."""
         self._by_view: dict[Hashable, _Rejection] = {}
         """Cached filter results by NodeView, together with its nominated pods if it has any.
 
@@ -171,9 +175,11 @@ class FilterResultCache:
         charge_work(Units.NODE_OR_POD_PASSED * len(differing))
 
         self.nodes = cluster.nodes
+        names = list(filterfalse(still_rejecting.__contains__, differing))
+        if len(names) >= _MIN_NODES_TO_GROUP:
+            names = self._rule_out_groups(names, cluster)
         to_filter = []
-        for name in filterfalse(still_rejecting.__contains__, differing):
-            node = self.nodes.get(name)
+        for name, node in zip(names, values_for(self.nodes, names), strict=True):
             if node is None:
                 self._forget(name)
             else:
@@ -189,6 +195,31 @@ class FilterResultCache:
             elif outcome is FilterResult.UNSCHEDULABLE:
                 # The node rejects the pod as before, but it may have other pods to evict now.
                 self.preemption_decisions = {}
+
+    def _rule_out_groups(self, names: Sequence[str], cluster: ClusterView) -> list[str]:
+        """Record the rejections of changed nodes for their taints or labels, and return the others.
+
+        Hundreds of nodes can fail or join between two attempts, and most of them are alike.
+        """
+        remaining = set(names)
+        groups = cluster.group_nodes(taints_and_labels, self._deciding_labels)
+        if len(groups) >= len(names):  # as with a label that differs on each node
+            return list(names)
+        for group, members in groups.items():
+            changed = remaining & members
+            if len(changed) > 1 and group not in self._by_taints_and_labels:
+                self._run_filters(cluster.nodes[min(changed)])
+            if changed and (rejection := self._by_taints_and_labels.get(group)):
+                remaining -= changed
+                self._replace_results(changed, rejection)
+        return list(filter(remaining.__contains__, names))
+
+    def _replace_results(self, names: set[str], rejection: _Rejection) -> None:
+        """Store one rejection for all the named nodes, in place of the results that they have."""
+        outdated = [name for name in names if self._by_node.get(name) != rejection]
+        for name in outdated:
+            self._forget(name)
+        self._record(outdated, rejection)
 
     def _filter(
         self, pod: PodView, cluster: ClusterView, nodes: Sequence[NodeView]
@@ -249,6 +280,7 @@ class FilterResultCache:
         complete._ruled_out = set()
         complete._node_counts = self._node_counts.copy()
         complete.outcomes = {}
+        complete._known_apart = None
         # A nominated pod or a filter that was not evaluated sets a node apart from all others.
         special = self.fitting_nodes.intersection(
             [*filters.nominated_pods_by_node, *self.not_checked]
@@ -268,6 +300,15 @@ class FilterResultCache:
             else:
                 complete.outcomes = self.outcomes
         return complete
+
+    def may_preempt_on(self, names: AbstractSet[str]) -> bool:
+        """Return whether preemption could help on one of these nodes. The set must never change."""
+        if names is self._known_apart:
+            return False
+        if self.outcomes.keys().isdisjoint(names):
+            self._known_apart = names
+            return False
+        return True
 
     def filters_for(self, pod: PodView, cluster: ClusterView, nodes: Iterable[NodeView]) -> Filters:
         """Return filters whose state is up to date for `nodes`, but not necessarily for others."""
@@ -297,6 +338,7 @@ class FilterResultCache:
                 self._ruled_out.update(names)
             if outcome is FilterResult.UNSCHEDULABLE:
                 self.outcomes.update(dict.fromkeys(names, FilterResult.UNSCHEDULABLE))
+                self._known_apart = None
         else:
             self.fitting_nodes.update(names)
             if rejection is not _FITS:

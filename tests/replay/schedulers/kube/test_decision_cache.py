@@ -9,7 +9,9 @@ import pytest
 
 from benchmarks.clusters import every_node
 from benchmarks.clusters.objects import write_list
+from kschedx.base.record import replace
 from kschedx.cli.main import run
+from kschedx.model.api.node import Taint
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.policy import PodDisruptionBudget
 from kschedx.model.api.selectors import from_labels
@@ -209,6 +211,25 @@ def test_cached_decisions_equal_fresh_ones_for_pods_whose_filters_read_other_nod
                 kinds[bool(fresh.best_nodes), bool(victims[1])] += 1
     assert len(kinds) == 3
     assert min(kinds.values()) > 300
+
+
+def test_cached_decisions_equal_fresh_ones_after_many_nodes_change_at_once() -> None:
+    random = Random(0)
+    taints = [(), (Taint("a", effect="NoSchedule"),), (Taint("b", effect="NoSchedule"),)]
+    nodes = [node(f"n{number}") for number in range(60)]
+    at = cluster(*nodes[:40])
+    steps: list[Step] = []
+    for _ in range(12):
+        chosen = random.sample(nodes, 30)
+        at = at.with_objects(
+            replace(item, spec=replace(item.spec, taints=random.choice(taints))) for item in chosen
+        )
+        at = at.without_node(random.choice(sorted(at.nodes)))
+        steps += [(asking("100m"), at), (asking("1000"), at)]
+
+    remembered, fresh = remembered_and_fresh(KubeScheduler(RELEASE), steps)
+
+    assert remembered == fresh
 
 
 def test_cached_decisions_equal_fresh_ones_while_many_pods_wait_for_victims(tmp_path, monkeypatch):
