@@ -266,3 +266,22 @@ def test_a_healthy_why_mentions_the_audit():
     answer = ask("why", "-n", "shop", "-f", "example:waiting")
     assert "What would fail next: kschedx check --all -n shop -f example:waiting\n" in answer.out
     assert "check --all" not in ask("why", "-f", "example:idle").out
+
+
+def test_a_baseline_does_not_make_what_was_not_read_ok(tmp_path):
+    file = cluster_file(tmp_path, [faults.workload("sound")], unread="ResourceQuota")
+    baseline = str(tmp_path / "baseline.json")
+    for option in ("--write-baseline", "--baseline"):
+        answer = audit(file, option, baseline)
+        assert answer.out.startswith("Not checked:")
+        assert "Something was not checked" in " ".join(answer.out.split())
+        assert answer.code == 0
+    assert audit(file, "--baseline", baseline, "--fail-on", "risk").code == 1
+
+
+def test_why_says_that_the_workload_of_an_autoscaler_is_missing(tmp_path):
+    file = cluster_file(tmp_path, [faults.autoscaler("sound", 3)])
+    (problem,) = json.loads(audit(file, "-o", "json").out)["problems"]
+    report = json.loads(ask("why", "hpa/web", "-n", "sound", "-f", file, "-o", "json").out)
+    assert report["waitingFault"]["rule"] == "broken-link"
+    assert report["message"] == problem["message"] + "."

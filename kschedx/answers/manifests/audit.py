@@ -14,6 +14,7 @@ from kschedx.answers.manifests.check_result import (
     CheckedApply,
     CheckNotes,
     CheckResult,
+    doubts_left_out,
     worst_outcome,
 )
 from kschedx.answers.question.failed_reads import (
@@ -129,7 +130,9 @@ def audit_cluster(  # noqa: PLR0913
     # Only an OK could be taken to promise that each drain completes.
     on_drains = (_LIMIT_OF_DRAINS,) if audit.options.also_tested_budgets else ()
     notes = CheckNotes(limits, (*limits, *on_drains), skipped=(), additions=())
-    return CheckResult(tuple(reported), len(enabled) - len(reported), apply, notes)
+    accepted_count = len(enabled) - len(reported)
+    doubts = doubts_left_out(enabled, reported)
+    return CheckResult(tuple(reported), accepted_count, apply, notes, accepted_doubts=doubts)
 
 
 def _with_routes(snapshot: Snapshot, scope: AuditScope, setup: Setup) -> Snapshot:

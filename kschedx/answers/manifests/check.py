@@ -16,6 +16,7 @@ from kschedx.answers.manifests.check_result import (
     CheckNotes,
     CheckResult,
     check_report,
+    doubts_left_out,
     worst_outcome,
 )
 from kschedx.answers.question.failed_reads import require_reads_for_findings
@@ -111,6 +112,7 @@ def check_cluster(  # noqa: PLR0913
     # Keep the findings that the baseline lacks, or that are worse than in the baseline.
     reported = worse_than(enabled, with_current_names(accepted, enabled, manifests.items))
     accepted_count = len(enabled) - len(reported)
+    accepted_doubts = doubts_left_out(enabled, reported)
     reported = [
         add_fixes(finding, lacks_node=lacks_assumed_node(finding, change, snapshot))
         for finding in _without_repeated_risks(reported)
@@ -152,7 +154,7 @@ def check_cluster(  # noqa: PLR0913
     all_notes = (*manifests.skipped_notes, *plan.notes(), *limits, *_batch_scheduler_notes(applied))
     notes = CheckNotes(all_notes, limits, manifests.skipped_notes, additions)
     findings = tuple(sorted(reported, key=lambda finding: finding.sort_key))
-    return CheckResult(findings, accepted_count, apply, notes)
+    return CheckResult(findings, accepted_count, apply, notes, accepted_doubts=accepted_doubts)
 
 
 def _list_checked_objects(

@@ -241,6 +241,7 @@ class RenderedRepository:
         return CheckResult(
             findings=findings,
             accepted=sum(result.accepted for result in results),
+            accepted_doubts=distinct(result.accepted_doubts for result in results),
             apply=apply,
             notes=self._with_notes_on_skipped_parts(notes),
             cut_short=distinct(result.cut_short for result in results),

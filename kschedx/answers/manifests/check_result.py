@@ -13,7 +13,7 @@ from kschedx.base.record import Record, replace
 from kschedx.base.work import SearchKind
 from kschedx.changes.detection.new_pods.additions import AssumedAddition, notes_on_additions
 from kschedx.changes.verdicts.assumption import Assumption
-from kschedx.changes.verdicts.risk import ChangeOutcome
+from kschedx.changes.verdicts.risk import ChangeOutcome, Doubt
 from kschedx.findings.findings import Finding
 from kschedx.findings.rules import with_verdict_of_warning
 from kschedx.findings.settings import CheckSettings
@@ -110,9 +110,27 @@ class CheckResult(Record):
     notes: CheckNotes
     cut_short: tuple[SearchKind, ...] = ()
     coverage: Coverage | None = None
+    accepted_doubts: tuple[Doubt, ...] = ()
+    """What the accepted findings say was not checked. To accept that does not check it."""
 
     def with_all_accepted(self) -> CheckResult:
-        return replace(self, findings=(), accepted=self.accepted + len(self.findings))
+        return replace(
+            self,
+            findings=(),
+            accepted=self.accepted + len(self.findings),
+            accepted_doubts=(*self.accepted_doubts, *doubts_left_out(self.findings, ())),
+        )
+
+
+def doubts_left_out(findings: Sequence[Finding], reported: Sequence[Finding]) -> tuple[Doubt, ...]:
+    """Return the doubts of the findings that are not reported, and that name no risk."""
+    reported_keys = {finding.key for finding in reported}
+    return tuple(
+        doubt
+        for finding in findings
+        if finding.key not in reported_keys and not finding.assessment.risks
+        for doubt in finding.assessment.doubts
+    )
 
 
 def check_report(result: CheckResult, settings: CheckSettings) -> CheckReport:
@@ -132,6 +150,7 @@ def check_report(result: CheckResult, settings: CheckSettings) -> CheckReport:
         strictness=settings.fail_on,
         assumptions=apply.assumptions,
         accepted=result.accepted,
+        accepted_doubts=result.accepted_doubts,
         in_base=apply.in_base,
         base_finding_messages=apply.known,
         compared_to_base=apply.compared_to_base,

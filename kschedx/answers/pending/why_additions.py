@@ -34,6 +34,7 @@ from kschedx.model.cluster.status.surroundings import Surroundings
 from kschedx.model.cluster.storage.claims import claim_name
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.cluster.workloads.pod_workload import BARE_POD, top_workload
+from kschedx.model.snapshot.kinds import WORKLOADS_BY_NAME
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.output.reports.explanation import ExplainedWorkload, Explanation
 from kschedx.output.reports.why import AlsoReported
@@ -215,6 +216,15 @@ def audited_object(
         item = find_object_by_name(snapshot, kind, name, path[0] if path else namespace)
         return ObjectName.of(item)
     return None
+
+
+def lacks_scaled_workload(name: ObjectName, snapshot: Snapshot) -> bool:
+    """Return whether `name` is an HPA whose workload is of a known kind, and not in the input."""
+    if name.kind != HorizontalPodAutoscaler.kind_name:
+        return False
+    target = snapshot.all(HorizontalPodAutoscaler)[name.key].spec.scale_target_ref
+    kind = WORKLOADS_BY_NAME.get(target.kind)
+    return kind is not None and snapshot.get(kind, f"{name.namespace}/{target.name}") is None
 
 
 def with_waiting_fault(

@@ -285,6 +285,8 @@ class CheckReport(Report, kw_only=True):
     """Whether the cluster's own workloads were checked (--all), and no manifests."""
     accepted: int = 0
     """The number of findings that are left out because the baseline file lists them."""
+    accepted_doubts: Hidden[tuple[Doubt, ...]] = ()
+    """What the findings that `accepted` counts say was not checked."""
     in_base: int = 0
     """The number of findings that are left out because the --base manifests have them too."""
     base_finding_messages: Hidden[tuple[str, ...]] = ()
@@ -345,9 +347,14 @@ class CheckReport(Report, kw_only=True):
         # An object that is not checked leaves a doubt, even if no finding about it is reported.
         unreported_doubts = _doubts_about(name for name in self.not_checked if name not in reported)
         combined = Assessment.combine(
-            [*(finding.assessment for finding in self.findings), unreported_doubts]
+            [*(finding.assessment for finding in self.findings), unreported_doubts, self._unaudited]
         )
         return replace(combined, assumptions=self.assumptions)
+
+    @property
+    def _unaudited(self) -> Assessment:
+        """The doubts of an audit that the baseline lists. Each may hide a fault that is new."""
+        return Assessment.of((), self.accepted_doubts if self.is_audit else ())
 
     @property
     def _failing_doubts(self) -> Assessment:
@@ -357,10 +364,9 @@ class CheckReport(Report, kw_only=True):
         """
         # These objects have a finding that already says that it is unknown if they get their pods.
         reported = {finding.object for finding in self.findings if finding.leaves_object_unchecked}
-        hidden = (
-            name for name in self.not_checked if self.strictness.risk and name not in reported
-        )
-        return without_accepted(_doubts_about(hidden), self.strictness.accepted)
+        hidden = _doubts_about(name for name in self.not_checked if name not in reported)
+        doubts = Assessment.combine([hidden, self._unaudited] if self.strictness.risk else [])
+        return without_accepted(doubts, self.strictness.accepted)
 
     @property
     def accept_remarks(self) -> Iterator[str]:
@@ -526,6 +532,8 @@ class CheckReport(Report, kw_only=True):
             for reason, count in count_by_reason.items()
             if count
         ]
+        if self.accepted_doubts:
+            clauses.append("something was not checked, which a run without the baseline shows")
         if self.cut_short_clause:
             clauses.append(self.cut_short_clause)
         return tuple(clauses)

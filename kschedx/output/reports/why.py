@@ -232,6 +232,8 @@ class WhyReport(Report, kw_only=True):
             return self.pod_verdict.message
         if self.workload is not None and self.waiting_fault is not None:
             return f"{self._workload_headline(self.workload)} But {self.waiting_fault.message}."
+        if self.waiting_fault is not None:  # an HPA whose workload does not exist
+            return f"{self.waiting_fault.message}."
         if self.workload is not None:
             return self._workload_headline(self.workload)
         if self.full_answer:
