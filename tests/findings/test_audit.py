@@ -285,3 +285,19 @@ def test_why_says_that_the_workload_of_an_autoscaler_is_missing(tmp_path):
     report = json.loads(ask("why", "hpa/web", "-n", "sound", "-f", file, "-o", "json").out)
     assert report["waitingFault"]["rule"] == "broken-link"
     assert report["message"] == problem["message"] + "."
+
+
+@pytest.mark.parametrize(
+    ("account", "result"),
+    [
+        ("gone", "this alone is not enough: ServiceAccount gone does not exist"),
+        ("default", "created and scheduled (simulated)"),
+    ],
+)
+def test_the_fix_for_a_suspended_cron_job_is_tested_with_its_next_pod(tmp_path, account, result):
+    cron_job = faults.cron_job("sound", "1", suspend=True)
+    cron_job["spec"]["jobTemplate"]["spec"]["template"]["spec"]["serviceAccountName"] = account
+    for file in (cluster_file(tmp_path, [cron_job]), str(tmp_path / "dump.json")):
+        screen = " ".join(ask("why", "cronjob/job", "-n", "sound", "-f", file).out.split())
+        assert "1. Resume CronJob job" in screen
+        assert result in screen

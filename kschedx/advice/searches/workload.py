@@ -34,7 +34,8 @@ from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.workloads.job import CronJob, Job
 from kschedx.model.api.workloads.rollable import Rollable
-from kschedx.model.api.workloads.workload import Workload
+from kschedx.model.api.workloads.workload import Workload, runs_on_schedule
+from kschedx.model.cluster.admission.pod_creation import CreationRefusal
 from kschedx.model.cluster.admission.quotas import QuotaRefusal
 from kschedx.model.cluster.mutations.new_pod import next_pod_of
 from kschedx.model.cluster.workloads.ownership import Owner
@@ -50,6 +51,7 @@ from kschedx.model.snapshot.admission.admit import Admission
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.simulate.control_plane import ControlPlane
 from kschedx.replay.simulate.controllers.templates import pod_from_template
+from kschedx.rows.refusals import refusal_reason
 
 
 class WorkloadSearch(FixSearch):
@@ -119,13 +121,20 @@ class WorkloadSearch(FixSearch):
         if isinstance(diagnosis, PodsNotReady):
             candidates = list(map(self._with_patch, manual))
             may_roll_back = diagnosis.in_rollout and diagnosis.is_finding(evidence)
+        elif isinstance(diagnosis, Suspended) and (refusal := self._refusal_of_next_run()):
+            result = f"this alone is not enough: {refusal_reason(refusal)}"
+            steps = Proposals(self.investigation).manual_steps
+            return [Fix.of_manual_step(replace(step, expected_result=result)) for step in steps]
         elif isinstance(diagnosis, Refused | Suspended) and isinstance(workload, Workload):
             from kschedx.advice.remedies.refusal_search import RefusalSolver
 
             solver = RefusalSolver(workload, evidence.snapshot, self._plane)
             solved = solver.solve(review, self.investigation)
             scope = solver.scope(is_new_pod=False)
-            candidates = list(map(InCluster(scope, self._outcomes).price_fix, solved))
+            # A simulation of the command that resumes a CronJob starts no Job, and proves nothing.
+            is_cron_job = runs_on_schedule(subject_of(evidence).item)
+            outcomes = None if is_cron_job and isinstance(diagnosis, Suspended) else self._outcomes
+            candidates = list(map(InCluster(scope, outcomes).price_fix, solved))
             may_roll_back = isinstance(diagnosis, Refused)
         elif isinstance(diagnosis, SelectsNoNode) and isinstance(workload, Workload):
             candidates = self._simulated(manual, _new_pod_of(workload))
@@ -147,6 +156,20 @@ class WorkloadSearch(FixSearch):
         # The examined rollback replaces any that the diagnosis has suggested.
         others = [fix for fix in candidates if UndoRollout not in map(type, fix.all_edits)]
         return [*others, rollback]
+
+    def _refusal_of_next_run(self) -> CreationRefusal | None:
+        """Return why a CronJob's next pod would be refused; None if not, or for another kind.
+
+        A made-up Job cannot test the fixes for that: it is not suspended, and may lack fields of
+        the CronJob, such as the ServiceAccount.
+        """
+        evidence = self.investigation.evidence
+        cron_job = subject_of(evidence).item
+        if not runs_on_schedule(cron_job):
+            return None
+        admission = Admission(evidence.snapshot, self._plane.server)
+        refusals = self._plane.refusals.for_workload(cron_job, admission)
+        return next((refusal for refusal in refusals if refusal.is_certain), None)
 
     def _put_back(self, workload: Workload) -> list[Fix]:
         """Return the fix that takes back the culprits of all obstacles, if there is one."""

@@ -31,8 +31,8 @@ from kschedx.answers.pending.why_additions import (
     all_notes,
     audited_object,
     count_siblings,
-    lacks_scaled_workload,
     nearby_reports,
+    report_on_lone_autoscaler,
     sort_template_faults_first,
     with_waiting_fault,
 )
@@ -70,7 +70,6 @@ from kschedx.model.api.selectors import EVERYTHING, Selector
 from kschedx.model.api.workloads.job import Job
 from kschedx.model.api.workloads.workload import PodOwner
 from kschedx.model.cluster.nodes.dead_nodes import DeadNodes
-from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.cluster.workloads.pod_counts import jobs_of
 from kschedx.model.cluster.workloads.workload_progress import outdated_pod_keys
 from kschedx.model.snapshot.bare_names import BARE_KINDS
@@ -137,10 +136,6 @@ def why(
         question = replace(question, target=None)
     audited = audited_object(snapshot, question.target, question.namespace)
     question = replace(question, target=_resolve_target(question, snapshot, setup))
-    if audited and lacks_scaled_workload(audited, snapshot):
-        replays = AllReplays(snapshot, setup, on_progress)
-        if report := _report_on_autoscaler_alone(audited, question, replays):
-            return report
     if setup.read_metrics is not None:  # A live cluster can also tell what the pods really use.
         from kschedx.answers.question.live_use import with_metrics_near
 
@@ -150,6 +145,8 @@ def why(
     # An overview is only shown when it is complete. So is an answer that may get a waiting fault.
     if question.target is None or audited:
         question = question.without_previews()
+    if report := report_on_lone_autoscaler(audited, replays, with_fixes=question.with_fixes):
+        return report
     parts = _explain_question(question, replays)
     parts = with_waiting_fault(parts, audited, replays, with_fixes=question.with_fixes)
     overview = _overview_of(parts, replays)
@@ -163,20 +160,6 @@ def why(
     return overview_report_with_fixes(
         parts, overview, replays, partial(_answer_for_row, question, replays)
     )
-
-
-def _report_on_autoscaler_alone(
-    name: ObjectName, question: WhyQuestion, replays: AllReplays
-) -> WhyReport | None:
-    """Return what the audit says about an HPA without its workload; None if it finds no fault.
-
-    It finds none if the workload may only be missing from the input.
-    """
-    parts = WhyParts(group_pods(replays, []), OneObject(str(name)))
-    parts = with_waiting_fault(parts, name, replays, with_fixes=question.with_fixes)
-    if not (isinstance(parts.target, OneObject) and parts.target.waiting_fault):
-        return None
-    return why_report(parts, (), all_notes(parts, replays), replays.setup.what_if_effects)
 
 
 def _answer_for_row(

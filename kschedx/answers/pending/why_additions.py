@@ -13,8 +13,9 @@ from contextlib import suppress
 from typing import Final
 
 from kschedx.advice.fixes import Fixes
+from kschedx.answers.pending.grouping import group_pods
 from kschedx.answers.pending.replay import AllReplays
-from kschedx.answers.pending.why_parts import OneObject, Siblings, WhyParts
+from kschedx.answers.pending.why_parts import OneObject, Siblings, WhyParts, why_report
 from kschedx.answers.question.resource_pods import ResourcePods
 from kschedx.answers.question.targets import find_object_by_name, kind_named_in_target
 from kschedx.base.errors import KschedxError
@@ -37,7 +38,7 @@ from kschedx.model.cluster.workloads.pod_workload import BARE_POD, top_workload
 from kschedx.model.snapshot.kinds import WORKLOADS_BY_NAME
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.output.reports.explanation import ExplainedWorkload, Explanation
-from kschedx.output.reports.why import AlsoReported
+from kschedx.output.reports.why import AlsoReported, WhyReport
 from kschedx.rows.row import Label, Row
 
 _UNKNOWN_RULES_NOTE: Final = (
@@ -218,7 +219,23 @@ def audited_object(
     return None
 
 
-def lacks_scaled_workload(name: ObjectName, snapshot: Snapshot) -> bool:
+def report_on_lone_autoscaler(
+    audited: ObjectName | None, replays: AllReplays, *, with_fixes: bool
+) -> WhyReport | None:
+    """Return what `check --all` says about an HPA whose workload does not exist.
+
+    Return None for any other object, and if the workload may only be missing from the input.
+    """
+    if audited is None or not _lacks_scaled_workload(audited, replays.snapshot):
+        return None
+    parts = WhyParts(group_pods(replays, []), OneObject(str(audited)))
+    parts = with_waiting_fault(parts, audited, replays, with_fixes=with_fixes)
+    if not (isinstance(parts.target, OneObject) and parts.target.waiting_fault):
+        return None
+    return why_report(parts, (), all_notes(parts, replays), replays.setup.what_if_effects)
+
+
+def _lacks_scaled_workload(name: ObjectName, snapshot: Snapshot) -> bool:
     """Return whether `name` is an HPA whose workload is of a known kind, and not in the input."""
     if name.kind != HorizontalPodAutoscaler.kind_name:
         return False
