@@ -16,7 +16,7 @@ from functools import cached_property
 from typing import Any, Final, Self
 
 from kschedx.advice.edits.accept_new_pool import AcceptNewPool
-from kschedx.advice.edits.added_nodes import AddNode, had_node_in_zone_of_volume
+from kschedx.advice.edits.added_nodes import AddNode, may_span_zone_of_volume
 from kschedx.advice.edits.autoscaler import AddNodeGroup
 from kschedx.advice.edits.cloud_pools import CloudPool, lookup_rows
 from kschedx.advice.edits.edit import Edits, FixScope, Step
@@ -69,7 +69,7 @@ def can_join_existing_pool(edit: AddNode, scope: FixScope) -> bool:
         return False
     zones = scope.target_pools.all_pools.by_node[edit.copied_node].zones
     zone = edit.added_nodes(scope).zone
-    return zone in ("", *zones) or had_node_in_zone_of_volume(edit, scope)
+    return zone in ("", *zones) or may_span_zone_of_volume(edit, scope)
 
 
 def nodes_of_new_pools(edits: Edits, scope: FixScope) -> list[AddNode]:

@@ -225,13 +225,22 @@ def _zone_rows(
 ) -> Iterator[Row]:
     """Yield a warning if the command cannot choose the zone that the nodes must be in."""
     needed = sorted({edit.added_nodes(scope).zone for edit in edits} - {""})
-    zones = sorted({*scope.target_pools.all_pools.by_node[edits[0].copied_node].zones, *needed})
+    members = scope.target_pools.all_pools.by_node[edits[0].copied_node]
+    zones = {*members.zones, *(group.zone for group in members.empty_zones)}
     # A node group that is named after the needed zone is taken to be only in that zone.
     is_named_after_zone = len(needed) == 1 and needed[0] in pool.placeholder_values.get(
         "name", growth.group
     )
+    if is_named_after_zone:
+        return
+    if unseen := [zone for zone in needed if zone not in zones]:
+        yield Row(
+            Label.UNSURE,
+            f"the command adds no node in {join_all(unseen)} unless the pool reaches there, "
+            "which the input does not show",
+        )
     # GKE grows every zone of a pool, and so also the needed one.
-    if needed and len(zones) > 1 and pool.kind.cloud is not GOOGLE and not is_named_after_zone:
+    elif needed and len(zones) > 1 and pool.kind.cloud is not GOOGLE:
         yield Row(
             Label.UNSURE,
             f"the pool spans {len(zones)} zones, and {pool.kind.cloud.name} may choose another. "

@@ -32,6 +32,7 @@ from kschedx.model.api.node import Node, Taint
 from kschedx.model.api.optional import RESOURCE_SLICE
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.quantity import CPU, MEMORY, format_exact, show_amount
+from kschedx.model.api.storage import PersistentVolume
 from kschedx.model.cluster.nodes.daemon_pods import initial_pods_of_node
 from kschedx.model.cluster.nodes.new_nodes import (
     clone_node,
@@ -483,10 +484,8 @@ class AddNode(Edit):
             yield Row(Label.NOTE, note)
         elif added.pool and is_fixed_size_pool and added.zone not in ("", *pool.zones):
             note = "the pool has no node there yet, so it may need another subnet or node group"
-            if had_node_in_zone_of_volume(self, scope):
-                note = "the pool has no node there now, but the pod's volume was made on one"
             yield Row(Label.NOTE, note)
-        elif added.zone and len(self.zone_counts) > 1 and had_node_in_zone_of_volume(self, scope):
+        elif added.zone and len(self.zone_counts) > 1 and _volumes_in_zone(self, scope):
             note = f"the pod's volume is in zone {added.zone}, but the command grows all zones"
             yield Row(Label.NOTE, note)
         if self.larger_resources and (
@@ -558,18 +557,31 @@ def _count_by_zone(parts: Sequence[AddedNodes]) -> Counter[str]:
     return Counter(part.zone for part in parts for _ in range(part.count))
 
 
-def had_node_in_zone_of_volume(edit: AddNode, scope: FixScope) -> bool:
-    """Return whether the pod's volume shows that its pool has had a node in the edit's zone.
+def may_span_zone_of_volume(edit: AddNode, scope: FixScope) -> bool:
+    """Return whether the pod's volume suggests that its pool has had a node in the edit's zone.
 
-    A pod that selects only that pool got its volume where a node of that pool was.
+    A pod that selects only that pool probably got its volume where a node of that pool was. That
+    is no proof, and not even a hint if a node of another pool could have made the volume.
     """
+    pool = scope.target_pools.all_pools.by_node[edit.copied_node]
+    others = [node for node in scope.cluster.nodes.values() if node.name not in pool.nodes]
+    return any(
+        not any(satisfies_volume_affinity(affinity, node.labels) for node in others)
+        for affinity in filter(None, map(volume_node_affinity, _volumes_in_zone(edit, scope)))
+    )
+
+
+def _volumes_in_zone(edit: AddNode, scope: FixScope) -> list[PersistentVolume]:
+    """Return the volumes that tie a pod to the edit's zone, if the pod selects only that pool."""
     pools = scope.target_pools
     pool = pools.all_pools.by_node[edit.copied_node]
     selected_pools = pools.all_pools.containing(pools.node_access.selected)
-    selects_pool = bool(pools.required_labels) and selected_pools == [pool]
-    volumes = [volume for _, volume in bound_volumes(scope.pod, scope.cluster.snapshot)]
+    if not pools.required_labels or selected_pools != [pool]:
+        return []
     labels = edit.empty_node(scope.cluster).labels
-    affinities = filter(None, map(volume_node_affinity, volumes))
-    return selects_pool and any(
-        satisfies_volume_affinity(affinity, labels) for affinity in affinities
-    )
+    return [
+        volume
+        for _, volume in bound_volumes(scope.pod, scope.cluster.snapshot)
+        if (affinity := volume_node_affinity(volume))
+        and satisfies_volume_affinity(affinity, labels)
+    ]

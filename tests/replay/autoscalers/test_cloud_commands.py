@@ -313,6 +313,34 @@ def test_pool_in_several_zones_cannot_promise_one(why):
     assert (len(fix.commands), "westus2-2" in fix.rows["Unsure"]) == (1, True)
 
 
+@pytest.mark.parametrize("has_other_pool", [True, False])
+def test_volume_does_not_prove_that_the_pool_spans_its_zone(has_other_pool, why):
+    nodes = [azure(labels={"agentpool": "web", ZONE: "westus2-1"})]
+    nodes += [azure("n2", "lab", {"agentpool": "lab", ZONE: "westus2-2"})] * has_other_pool
+    term = {"matchExpressions": [{"key": ZONE, "operator": "In", "values": ["westus2-2"]}]}
+    volume = {"apiVersion": "v1", "kind": "PersistentVolume", "metadata": {"name": "disk"}}
+    volume["spec"] = {"nodeAffinity": {"required": {"nodeSelectorTerms": [term]}}}
+    claim = {"apiVersion": "v1", "kind": "PersistentVolumeClaim", "spec": {"volumeName": "disk"}}
+    claim["metadata"] = {"name": "data", "namespace": "app"}
+    claim["metadata"]["annotations"] = {"pv.kubernetes.io/bind-completed": "yes"}
+    claim["status"] = {"phase": "Bound"}
+    screen = why(
+        nodes,
+        more=[volume, claim],
+        details=True,
+        nodeSelector={"agentpool": "web"},
+        volumes=[{"name": "data", "persistentVolumeClaim": {"claimName": "data"}}],
+    )
+    fix = next(fix for fix in screen.fixes if "az aks" in " ".join(fix.commands))
+
+    assert not re.search("spans|was made", str(fix.rows))
+    if has_other_pool:
+        assert "nodepool add" in fix.commands[0]
+        assert "--zones 2" in fix.commands[0]
+    else:
+        assert "no node in westus2-2 unless the pool reaches there" in fix.rows["Unsure"]
+
+
 def test_larger_nodes_get_a_pool_with_the_labels_and_taints_of_the_old_one(why):
     taint = {"key": "team", "value": "a", "effect": "NoSchedule"}
     nodes = [aws({**EKS, "team": "a"}, taints=[taint])]
