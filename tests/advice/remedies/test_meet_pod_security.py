@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.advice.cards import in_why_and_try, of_new_workload, why
+from tests.advice.cards import in_why_and_try, of_new_workload, output_of, why
 from tests.replay.simulate.clusters import deployment, node
 
 
@@ -67,3 +67,28 @@ def test_template_is_not_promised_to_pass_if_the_report_is_about_more(violations
 
     assert card.mentioned == {"manual-step"}
     assert f"enforce={level}" in card.shown[1].text
+
+
+@pytest.mark.parametrize("is_in_old_template", [False, True])
+def test_template_that_passes_is_not_blamed_for_what_admission_adds(is_in_old_template):
+    namespace = {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "default"}}
+    namespace["metadata"]["labels"] = {"pod-security.kubernetes.io/enforce": "baseline"}
+    web = deployment("web", "1", "")[0]
+    replica_set = deployment("web", "1", "", hostPID=is_in_old_template)[1]
+    message = 'pods "web-x" is forbidden: violates PodSecurity "baseline:latest": host namespaces'
+    failure = {"type": "ReplicaFailure", "status": "True", "reason": "FailedCreate"}
+    web["status"] = replica_set["status"] = {"conditions": [failure | {"message": message}]}
+    items = [node("n1"), namespace, web, replica_set]
+    for name, resource in (("agent", "pods"), ("unrelated", "services")):
+        rule = {"apiGroups": [""], "apiVersions": ["v1"], "operations": ["CREATE"]}
+        webhook = {"name": f"{name}.example.com", "rules": [rule | {"resources": [resource]}]}
+        kind = {"apiVersion": "admissionregistration.k8s.io/v1", "metadata": {"name": name}}
+        items.append(kind | {"kind": "MutatingWebhookConfiguration", "webhooks": [webhook]})
+    screen = " ".join(output_of(items, "why", "deploy/web").split())
+
+    if is_in_old_template:
+        assert "at admission" not in screen
+    else:
+        assert "something adds a setting at admission" in screen
+        assert "MutatingWebhookConfiguration agent may change these pods" in screen
+        assert "Change the pod template" not in screen

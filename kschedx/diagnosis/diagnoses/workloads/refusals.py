@@ -12,7 +12,7 @@ created. Such a reason has a `reported_message` only if it is recorded, and not 
 from collections.abc import Iterable, Iterator
 from typing import ClassVar, Self
 
-from kschedx.base.words import format_count, inflect, join_few_names
+from kschedx.base.words import format_count, inflect, join_all, join_few_names
 from kschedx.diagnosis.diagnoses.workloads.permissions import lacks_permission
 from kschedx.diagnosis.diagnoses.workloads.states import (
     WorkloadDiagnosis,
@@ -26,8 +26,11 @@ from kschedx.diagnosis.leads.waits import finalizer_needs
 from kschedx.model.api.core import Namespace
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.policy import LimitRange
+from kschedx.model.api.workloads.workload import Workload
+from kschedx.model.cluster.admission.added_violations import are_violations_added
 from kschedx.model.cluster.admission.pod_creation import (
     CreationRefusal,
+    SecurityRefusal,
 )
 from kschedx.model.cluster.admission.quotas import QuotaRefusal, counted_resource
 from kschedx.model.cluster.admission.reported_refusals import (
@@ -39,7 +42,11 @@ from kschedx.model.cluster.admission.reported_refusals import (
     quota_demands_amounts,
     refusal_in,
 )
-from kschedx.model.cluster.admission.webhooks import selected_namespaces, webhooks_named
+from kschedx.model.cluster.admission.webhooks import (
+    mutators_of,
+    selected_namespaces,
+    webhooks_named,
+)
 from kschedx.model.cluster.clock import age_of
 from kschedx.model.cluster.status.events import ReportedMessage
 from kschedx.model.cluster.status.needs import RETRY_SECONDS, Need, NeedKind
@@ -51,6 +58,7 @@ from kschedx.model.cluster.workloads.pod_counts import (
     REFUSAL_ENDED,
     finalizer_holders,
 )
+from kschedx.model.cluster.workloads.revisions import revisions_of
 from kschedx.model.ecosystem.event_phrases import Meaning
 from kschedx.model.snapshot.admission.pod_security import ENFORCE_LABEL, violations_in
 from kschedx.rows.refusals import class_rows, refusal_reason, refusal_rows
@@ -297,6 +305,33 @@ class PodSecurityViolated(Refused):
         return self.fill_template(self.kind.cause, evidence) + (
             f" at the level {level}" if level else ""
         )
+
+    def is_added_at_admission(self, evidence: Evidence) -> bool:
+        """Return whether the template passes, so that admission adds what is reported."""
+        recorded = recorded_refusal(evidence)
+        item = subject_of(evidence).item
+        if recorded is None or isinstance(self.refusal(evidence), SecurityRefusal):
+            return False
+        return isinstance(item, Workload) and are_violations_added(
+            recorded.text, item, evidence.snapshot
+        )
+
+    def rows(self, evidence: Evidence) -> Iterator[Row]:
+        yield from super().rows(evidence)
+        if not self.is_added_at_admission(evidence):
+            return
+        yield Row(Label.FOUND, "the template passes, so something adds a setting at admission")
+        names_by_kind: dict[str, list[str]] = {}
+        for mutator in mutators_of(evidence.pod, evidence.snapshot):
+            names_by_kind.setdefault(mutator.kind_name, []).append(mutator.name)
+        for kind, names in names_by_kind.items():
+            yield Row(Label.FOUND, f"{kind} {join_all(sorted(names))} may change these pods")
+        item = subject_of(evidence).item
+        has_revisions = isinstance(item, Workload) and revisions_of(item, evidence.snapshot)
+        if not has_revisions and item.metadata.generation != 1:
+            yield Row(
+                Label.UNSURE, "the report may be about an earlier template, which is not known"
+            )
 
     def refusal_rows(self, evidence: Evidence) -> Iterable[Row]:
         refusal = self.refusal(evidence)

@@ -10,10 +10,11 @@ from collections.abc import Iterator
 from typing import Final, NamedTuple
 
 from kschedx.model.api.core import Namespace, Service
-from kschedx.model.api.meta import ObjectMeta
+from kschedx.model.api.meta import Object, ObjectMeta
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.selectors import may_match
 from kschedx.model.api.webhooks import (
+    MutatingAdmissionPolicy,
     MutatingWebhookConfiguration,
     ValidatingWebhookConfiguration,
     Webhook,
@@ -79,6 +80,19 @@ def is_called_for(webhook: Webhook, pod: Pod, snapshot: Snapshot) -> bool | None
     if needs_unknown_labels or webhook.match_conditions:  # matchConditions are not evaluated here
         return None
     return True
+
+
+def mutators_of(pod: Pod, snapshot: Snapshot) -> list[Object]:
+    """Return the webhook configurations and admission policies that may change a new pod."""
+    mutators: list[MutatingWebhookConfiguration | MutatingAdmissionPolicy] = [
+        *snapshot.all(MutatingWebhookConfiguration).values(),
+        *snapshot.all(MutatingAdmissionPolicy).values(),
+    ]
+    return [
+        mutator
+        for mutator in mutators
+        if any(is_called_for(webhook, pod, snapshot) is not False for webhook in mutator.webhooks)
+    ]
 
 
 def webhooks_of_service(key: str, pod: Pod, snapshot: Snapshot) -> list[ConfiguredWebhook]:

@@ -207,7 +207,13 @@ def pod_security_violated_steps(
     """Yield the advice to meet the namespace's Pod Security level, and then to lower that level."""
     namespace = evidence.pod.namespace
     step = injected_container_step(not_created_cause(evidence, diagnosis.code), evidence)
-    if step is None:
+    is_added = diagnosis.is_added_at_admission(evidence)
+    if is_added:
+        step = unblocking_step(
+            "Configure what adds that setting to leave it out, or to skip these pods",
+            remedy=RemedyKind.CORRECT_VALUE,
+        )
+    elif step is None:
         subject = subject_of(evidence)
         is_daemon = isinstance(subject.item, Workload) and subject.item.one_per_node
         step = unblocking_step(
@@ -216,7 +222,11 @@ def pod_security_violated_steps(
             # An agent that has never run here, such as a CSI driver, needs its access to the node.
             is_guess=is_daemon and not subject.pods,
         )
-    if recorded := recorded_refusal(evidence):
+    recorded = recorded_refusal(evidence)
+    if is_added:
+        look_for = "the webhooks that select these pods, and the Service behind each"
+        check = checks.get("mutatingwebhookconfigurations", "-o", "yaml", look_for=look_for)
+    elif recorded:
         selector = "--field-selector=reason=FailedCreate"
         look_for = "the value that each field must have"
         check = checks.get("events", "-n", namespace, selector, look_for=look_for)
