@@ -55,7 +55,8 @@ def with_deferred_objects(result: ChangeResult, script: SimulatedScript) -> Chan
     )
     if deleted_pods:
         plan = replace(plan, pruned=deleted_pods)
-    options = replace(result.options, before=result.before)
+    # The script's result lists the obstacles, since only it knows the command to blame for each.
+    options = replace(result.options, before=result.before, lists_obstacles=False)
     analysis = NewPodAnalysis(ManifestApply.of(plan, plane).simulate(), options)
     deferred = assess_workloads(analysis)
     issues = deferred.issues
