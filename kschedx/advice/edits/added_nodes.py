@@ -204,10 +204,10 @@ class AddNode(Edit):
 
     @property
     def first_node_name(self) -> str:
-        """The name of the first new node."""
-        return "-".join(
-            filter(None, (_NEW_NODE_PREFIX, self.copied_node, dict(self.changed_labels).get(ZONE)))
-        )
+        """The name of the first new node. Like screens, it leaves out a DNS suffix."""
+        host = self.copied_node.partition(".")[0]
+        like = self.copied_node if host.isdecimal() else host
+        return "-".join(filter(None, (_NEW_NODE_PREFIX, like, dict(self.changed_labels).get(ZONE))))
 
     @property
     def node_names(self) -> list[str]:
