@@ -32,7 +32,6 @@ from kschedx.model.api.node import Node, Taint
 from kschedx.model.api.optional import RESOURCE_SLICE
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.quantity import CPU, MEMORY, format_exact, show_amount
-from kschedx.model.api.storage import PersistentVolume
 from kschedx.model.cluster.nodes.daemon_pods import initial_pods_of_node
 from kschedx.model.cluster.nodes.new_nodes import (
     clone_node,
@@ -485,7 +484,7 @@ class AddNode(Edit):
         elif added.pool and is_fixed_size_pool and added.zone not in ("", *pool.zones):
             note = "the pool has no node there yet, so it may need another subnet or node group"
             yield Row(Label.NOTE, note)
-        elif added.zone and len(self.zone_counts) > 1 and _volumes_in_zone(self, scope):
+        elif added.zone and len(self.zone_counts) > 1 and may_span_zone_of_volume(self, scope):
             note = f"the pod's volume is in zone {added.zone}, but the command grows all zones"
             yield Row(Label.NOTE, note)
         if self.larger_resources and (
@@ -561,27 +560,14 @@ def may_span_zone_of_volume(edit: AddNode, scope: FixScope) -> bool:
     """Return whether the pod's volume suggests that its pool has had a node in the edit's zone.
 
     A pod that selects only that pool probably got its volume where a node of that pool was. That
-    is no proof, and not even a hint if a node of another pool could have made the volume.
+    is no proof, since the pod may have run on another pool then.
     """
-    pool = scope.target_pools.all_pools.by_node[edit.copied_node]
-    others = [node for node in scope.cluster.nodes.values() if node.name not in pool.nodes]
-    return any(
-        not any(satisfies_volume_affinity(affinity, node.labels) for node in others)
-        for affinity in filter(None, map(volume_node_affinity, _volumes_in_zone(edit, scope)))
-    )
-
-
-def _volumes_in_zone(edit: AddNode, scope: FixScope) -> list[PersistentVolume]:
-    """Return the volumes that tie a pod to the edit's zone, if the pod selects only that pool."""
     pools = scope.target_pools
     pool = pools.all_pools.by_node[edit.copied_node]
     selected_pools = pools.all_pools.containing(pools.node_access.selected)
     if not pools.required_labels or selected_pools != [pool]:
-        return []
+        return False
+    volumes = [volume for _, volume in bound_volumes(scope.pod, scope.cluster.snapshot)]
     labels = edit.empty_node(scope.cluster).labels
-    return [
-        volume
-        for _, volume in bound_volumes(scope.pod, scope.cluster.snapshot)
-        if (affinity := volume_node_affinity(volume))
-        and satisfies_volume_affinity(affinity, labels)
-    ]
+    affinities = filter(None, map(volume_node_affinity, volumes))
+    return any(satisfies_volume_affinity(affinity, labels) for affinity in affinities)

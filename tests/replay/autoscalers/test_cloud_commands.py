@@ -334,11 +334,7 @@ def test_volume_does_not_prove_that_the_pool_spans_its_zone(has_other_pool, why)
     fix = next(fix for fix in screen.fixes if "az aks" in " ".join(fix.commands))
 
     assert not re.search("spans|was made", str(fix.rows))
-    if has_other_pool:
-        assert "nodepool add" in fix.commands[0]
-        assert "--zones 2" in fix.commands[0]
-    else:
-        assert "no node in westus2-2 unless the pool reaches there" in fix.rows["Unsure"]
+    assert "no node in westus2-2 unless the pool reaches there" in fix.rows["Unsure"]
 
 
 def test_larger_nodes_get_a_pool_with_the_labels_and_taints_of_the_old_one(why):
