@@ -3,6 +3,7 @@
 A simulated script lets time pass until the awaited state is reached, such as "this pod is Ready".
 `make_wait_test` gives the test for that state. If the state is never reached, `why_wait_never_ends`
 gives the reason for the answer. A `World` is the cluster within a running simulation.
+A test runs after each event, so it reads the numbers of pods before it lists any.
 """
 
 from collections.abc import Callable
@@ -50,8 +51,8 @@ def make_wait_test(
         case Rollable(), "mostly-rolled-out" if limits := item.replica_limits:
             # Helm 3 lets a Deployment lack `maxUnavailable` of its new pods.
             needed_new = item.replicas - limits.max_unavailable
-            return lambda _: (
-                _count_ready_new_pods(current_rollout(simulation, plane, item)) >= needed_new
+            return lambda _: _has_ready_new_pods(
+                current_rollout(simulation, plane, item), needed_new
             )
         case Rollable(), "rollout" | "mostly-rolled-out":
             return lambda _: _is_rolled_out(current_rollout(simulation, plane, item))
@@ -108,7 +109,19 @@ def current_rollout(
 
 def _is_rolled_out(rollout: SimulatedRollout) -> bool:
     """Return whether `kubectl rollout status` ends, which it also does at a partition."""
-    return rollout.complete or bool(rollout.item.partition and rollout.hold_reason)
+    if _has_only_available_pods(rollout) and rollout.complete:
+        return True
+    return bool(rollout.item.partition and rollout.hold_reason)
+
+
+def _has_only_available_pods(rollout: SimulatedRollout) -> bool:
+    """Return whether the workload has as many active pods as it wants, and all are available."""
+    world = rollout.world
+    tallies = world.store.tallies_of_workload(rollout.owner)
+    ready_by = world.now - rollout.item.min_ready_seconds
+    active = sum(tally.active for tally in tallies)
+    available = sum(tally.count_ready_since(ready_by) for tally in tallies)
+    return active == available == rollout.desired_count
 
 
 def _find_same_pod(world: World, pod: Pod) -> LivePod | None:
@@ -127,9 +140,14 @@ def _is_pod_ready(world: World, pod: Pod) -> bool:
     return bool(live and live.ready)
 
 
-def _count_ready_new_pods(rollout: SimulatedRollout) -> int:
-    return sum(live.ready for live in rollout.new_pods)
+def _has_ready_new_pods(rollout: SimulatedRollout, count: int) -> bool:
+    """Return whether at least `count` pods of the new revision are Ready."""
+    tallies = map(rollout.world.store.tally_of, rollout.controller.owners_of_updated_pods())
+    # A pod that is stopping may still be Ready.
+    if sum(tally.ready + tally.stopping for tally in tallies) < count:
+        return False
+    return sum(live.ready for live in rollout.new_pods) >= count
 
 
 def _count_ready(world: World, item: Workload) -> int:
-    return sum(live.active and live.ready for live in world.store.pods_of_workload(Owner.of(item)))
+    return sum(tally.ready for tally in world.store.tallies_of_workload(Owner.of(item)))

@@ -173,6 +173,10 @@ class ObjectStore:
         """Return the numbers of the pods that `owner` controls directly, until one changes."""
         return self.index_of(PodTally, owner)
 
+    def tallies_of_workload(self, owner: Owner) -> list[PodTally]:
+        """Return a tally for each direct controller of a workload's pods."""
+        return list(map(self.tally_of, self.pod_owners(owner)))
+
     def pods_of_workload(self, owner: Owner) -> list[LivePod]:
         """Return the pods of a workload.
 

@@ -254,6 +254,37 @@ def test_a_sync_reads_no_more_pods_with_twice_the_replicas(monkeypatch, workload
     assert 0 < many // 40 <= few // 20
 
 
+def pods_checked_by_wait(folder, workload, replicas, workload_spec):
+    names = [f"n{number}" for number in range(replicas // 4)]
+    web = workload("web", "100m", *names * 4, workload_spec=workload_spec)
+    name = f"{web[0]['kind'].lower()}/web"
+    script = f"kubectl rollout restart {name} && kubectl rollout status {name}"
+
+    def ask():
+        answer = ask_about(folder, [*map(node, names), *web], "try", "--no-fixes", script)
+        assert answer.code == 0, answer.out + answer.err
+
+    return count_calls(ask)["SimulatedRollout._is_available"]
+
+
+@pytest.mark.parametrize(
+    ("workload", "workload_spec"),
+    [
+        (deployment, {}),
+        (deployment, {"strategy": {"rollingUpdate": {"maxSurge": 1, "maxUnavailable": 0}}}),
+        (stateful_set, {"minReadySeconds": 5}),
+    ],
+)
+def test_a_wait_for_a_rollout_does_not_check_all_pods_after_each_event(
+    tmp_path, workload, workload_spec
+):
+    few, many = (
+        pods_checked_by_wait(tmp_path, workload, count, workload_spec) for count in (20, 40)
+    )
+
+    assert 0 < many <= 2 * few
+
+
 def items_sorted_by_daemon_set(monkeypatch, node_count, workload_spec):
     """Return how many nodes and pods the controller sorts in one rollout."""
     sizes = []

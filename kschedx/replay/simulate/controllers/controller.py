@@ -90,6 +90,10 @@ class Controller[W: Workload](ABC):
         """Return those of `pods` that have the workload's current template."""
         return [live for live in pods if self.has_template(live, self.item.template)]
 
+    def owners_of_updated_pods(self) -> Sequence[Owner]:
+        """Return the direct controllers whose pods may have the workload's current template."""
+        return self.world.store.pod_owners(self.owner)
+
     def has_template(self, live: LivePod, template: PodTemplate) -> bool:
         """Whether a pod of the workload was created from this template."""
         return True

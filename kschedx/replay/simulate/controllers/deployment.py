@@ -179,6 +179,10 @@ class DeploymentController(Controller[Deployment]):
         newest = self._new_replica_set()
         return [live for live in pods if newest is not None and live.owner == newest]
 
+    def owners_of_updated_pods(self) -> Sequence[Owner]:
+        newest = self._new_replica_set()
+        return [] if newest is None else [newest]
+
     def has_template(self, live: LivePod, template: PodTemplate) -> bool:
         item = self.world.store.workloads.get(live.owner) if live.owner is not None else None
         return not isinstance(item, ReplicaSet) or without_hash(item.template) == template
