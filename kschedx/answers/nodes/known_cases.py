@@ -38,7 +38,7 @@ from kschedx.replay.simulate.control_plane import ControlPlane
 from kschedx.replay.simulate.effect import worst_first
 from kschedx.replay.simulate.live_pod import LivePod
 from kschedx.replay.simulate.other_pods import may_run_on
-from kschedx.replay.simulate.placing import find_node_with_alternatives, may_take_node
+from kschedx.replay.simulate.placing import has_ample_room, may_take_node
 from kschedx.replay.simulate.stopped_actors import runs_etcd
 from kschedx.replay.simulate.world import World
 
@@ -57,7 +57,7 @@ class KnownCases:
         self._result_by_part: dict[Hashable, SimulatedCase] = {}
         """For the key of each part that has been simulated, the result that shows it."""
         self._parts = cache(self._parts_of)
-        self._fits_elsewhere = cache(self._has_ample_room)
+        self._fits_elsewhere = cache(self._is_independent)
         waiting = self._cluster.waiting.values()
         nodes = self._cluster.nodes.values()
         self._max_rivals = len(waiting) + max((len(node.pods) for node in nodes), default=0)
@@ -173,8 +173,8 @@ class KnownCases:
                     node_lists.append(fitting)
         return node_lists
 
-    def _has_ample_room(self, owner: Owner) -> bool:
-        """Return whether a ReplicaSet's new pod finds a node, wherever the other pods go."""
+    def _is_independent(self, owner: Owner) -> bool:
+        """Return whether a ReplicaSet replaces a lost pod, whatever other workloads do."""
         store = self._store
         top_owner = store.top_owner(owner)
         controller = store.workloads.get(owner)
@@ -206,9 +206,8 @@ class KnownCases:
             # A rule that spans nodes, such as a spread constraint, depends on where other pods go.
             if scheduler.depends_on_other_nodes(new_pod, cluster):
                 return False
-            return bool(
-                find_node_with_alternatives(new_pod, cluster, scheduler, self._max_rivals + 1)
-            )
+            # The case's own node may be one of those that fit, so it counts as a rival.
+            return has_ample_room(pod, self._cluster, scheduler, self._max_rivals + 1)
 
 
 def _may_run_on_any(pod: PodView, nodes: Sequence[NodeView]) -> bool:

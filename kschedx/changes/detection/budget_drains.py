@@ -28,7 +28,7 @@ from kschedx.model.snapshot.snapshot import Snapshot, key_of
 from kschedx.replay.simulate.control_plane import ControlPlane
 from kschedx.replay.simulate.initial_state import InitialState
 from kschedx.replay.simulate.live_pod import LivePod
-from kschedx.replay.simulate.placing import find_node_with_alternatives
+from kschedx.replay.simulate.placing import has_ample_room
 
 DRAIN_OPTIONS: Final = DrainOptions(ignore_daemonsets=True, delete_emptydir_data=True, force=True)
 """The flags of the simulated drains. With them, kubectl itself refuses no pod."""
@@ -60,7 +60,7 @@ class BudgetDrains:
         self._plane = plane
         self._cluster = cluster
         self._runs: dict[str, DrainRun] = {}
-        self._places: dict[tuple[Hashable, int], bool] = {}
+        self._has_room: dict[tuple[Hashable, int], bool] = {}
         self.summaries: dict[str, Summary] = {}
         """For each node whose drain is sure to get stuck, the explanation of `simulate-drain`."""
 
@@ -107,7 +107,7 @@ class BudgetDrains:
             pods = pods_by_node[node]
             fullest = fullest_of_kind.setdefault(self._kind_of_node(node, pods), node)
             if node != fullest:
-                if fullest not in drained.blocked and self._have_ample_room(node, pods):
+                if fullest not in drained.blocked and self._fit_elsewhere(node, pods):
                     continue
                 if node not in self._runs and is_out_of_work():
                     drained.untried.append(node)
@@ -138,22 +138,19 @@ class BudgetDrains:
         owners = frozenset((live.owner, live.ready) for live in pods)
         return pools_of(cluster).by_node[node].name, zone, owners
 
-    def _have_ample_room(self, node: str, pods: list[LivePod]) -> bool:
-        """Return whether the replacements of `pods` find nodes, wherever the other pods go."""
+    def _fit_elsewhere(self, node: str, pods: list[LivePod]) -> bool:
+        """Return whether the replacements of these pods of a node all have ample room."""
         cluster = self._state.cluster
         view = cluster.nodes[node]
-        # In the worst case, each pod that looks for a node at the same time fills another one.
         rivals = len(view.pods) - len(view.daemon_pods) + len(cluster.waiting)
-        return all(is_one_per_node(live.pod) or self._fits_nodes(live, rivals) for live in pods)
-
-    def _fits_nodes(self, live: LivePod, count: int) -> bool:
-        """Return whether the replacement of a pod fits more than `count` nodes."""
-        # The replicas of a controller are alike. Pods with an ordinal have their own volumes.
-        key = live.owner if live.ordinal is None else live.key, count
-        if key not in self._places:
-            new_pod, cluster = self._state.cluster.with_replacement(live.pod)
-            scheduler = self._plane.scheduler_for(live.pod)
-            self._places[key] = bool(
-                find_node_with_alternatives(new_pod, cluster, scheduler, count)
-            )
-        return self._places[key]
+        for live in pods:
+            if is_one_per_node(live.pod):
+                continue
+            # The replicas of a controller are alike. Pods with an ordinal have their own volumes.
+            key = live.owner if live.ordinal is None else live.key, rivals
+            if key not in self._has_room:
+                scheduler = self._plane.scheduler_for(live.pod)
+                self._has_room[key] = has_ample_room(live.pod, cluster, scheduler, rivals)
+            if not self._has_room[key]:
+                return False
+        return True

@@ -12,6 +12,7 @@ from itertools import islice
 from typing import Final
 
 from kschedx.base.work import MAX_EXTRA_WORK, Units
+from kschedx.model.api.pod import Pod
 from kschedx.model.cluster.nodes.new_nodes import permanent_taints
 from kschedx.model.cluster.nodes.target_pools import TargetPools
 from kschedx.model.cluster.scheduling.placement import (
@@ -78,6 +79,15 @@ def find_node_with_alternatives(
         node = next(islice(fitting, others, None), None)
         return "" if node is None else node.name
     return ""
+
+
+def has_ample_room(pod: Pod, cluster: ClusterView, scheduler: Scheduler, rivals: int) -> bool:
+    """Return whether the replacement of a pod fits more nodes than `rivals` other pods can fill.
+
+    In the worst case, each pod that looks for a node at the same time fills a different one.
+    """
+    new_pod, cluster = cluster.with_replacement(pod)
+    return bool(find_node_with_alternatives(new_pod, cluster, scheduler, rivals))
 
 
 def best_node(pod: PodView, cluster: ClusterView, scheduler: Scheduler) -> str:
