@@ -23,6 +23,7 @@ from collections.abc import (
     ValuesView,
 )
 from collections.abc import Set as AbstractSet
+from contextlib import suppress
 from functools import cached_property
 from itertools import compress, count, filterfalse
 from operator import is_not
@@ -247,6 +248,10 @@ class KeyOrder:
             return list(keys)
         overlay = _as_overlay(items)
         positions = self._positions(overlay.base)
+        if overlay.removed.isdisjoint(keys):
+            # Mostly all keys are those of the base, and one pass over them is enough.
+            with suppress(KeyError):
+                return sorted(keys, key=positions.__getitem__)
         # As in a dict, a key that is new, or was removed and added again, comes at the end.
         appended = set(filterfalse(positions.__contains__, keys))
         appended |= overlay.removed.intersection(keys)

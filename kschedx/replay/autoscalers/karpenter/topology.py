@@ -46,6 +46,8 @@ from kschedx.replay.autoscalers.karpenter.topology_group import (
 )
 from kschedx.replay.autoscalers.karpenter.upstream_messages import AFFINITY, ANTI_AFFINITY, SPREAD
 
+type _TermWithRule = tuple[PodAffinityTerm, TopologyGroup | None]
+
 
 class Topology:
     """The spread and affinity rules of all pods, during one pass over the pending pods."""
@@ -81,6 +83,8 @@ class Topology:
 
         If a new pod matches the rule of pod A, it must not be placed in A's topology domain.
         """
+        self._inverse_rules_by_owner = defaultdict[Hashable, list[_TermWithRule]](list)
+        """A cache of the results of `_inverse_rule`, by the pods' namespace and controller."""
         # Visit only the nodes with a pod whose anti-affinity covers a waiting pod's namespace.
         ids_by_namespace = nodes.group_nodes(_repelled_namespaces)
         repelling_ids: set[str] = set()
@@ -254,16 +258,28 @@ class Topology:
         `node_labels` are those of the pod's node; empty if the pod has yet to be placed.
         """
         for term in _required_anti_affinity(pod):
-            if self._waiting_namespaces.isdisjoint(self._namespaces_of(pod, term)):
-                continue  # the term keeps no waiting pod away
-            rule = self._inverse_anti_affinities.get_or_add(
-                self._make_affinity_rule(pod, ANTI_AFFINITY, term)
-            )
+            rule = self._inverse_rule(pod, term)
+            if rule is None:
+                continue
             if rule.topology_key in node_labels:
                 rule.record((node_labels[rule.topology_key],))
             rules_of_pod = self._inverse_anti_affinities.by_owner.setdefault(pod.key, [])
             if rule not in rules_of_pod:
                 rules_of_pod.append(rule)
+
+    def _inverse_rule(self, pod: Pod, term: PodAffinityTerm) -> TopologyGroup | None:
+        """Return the rule for a pod's anti-affinity term; None if it keeps no waiting pod away."""
+        # Replicas have equal terms, and comparing a term takes much less than making its rule.
+        known_rules = self._inverse_rules_by_owner[pod.namespace, pod.metadata.controller]
+        for known_term, rule in known_rules:
+            if known_term == term:
+                return rule
+        rule = None
+        if not self._waiting_namespaces.isdisjoint(self._namespaces_of(pod, term)):
+            new_rule = self._make_affinity_rule(pod, ANTI_AFFINITY, term)
+            rule = self._inverse_anti_affinities.get_or_add(new_rule)
+        known_rules.append((term, rule))
+        return rule
 
     def _count_existing_pods(self, rule: TopologyGroup) -> None:
         """Initialize a new spread or affinity rule from the existing cluster.
