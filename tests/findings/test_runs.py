@@ -34,6 +34,9 @@ def too_large(index, field="container"):
 
 
 HOOKS = {"exit": {"template": "b"}}
+GET = {"resource": {"action": "get", "flags": ["job/a"]}}
+DATA = {"data": {"source": {"artifactPaths": {"name": "a"}}}}
+HTTP = {"http": {"url": "https://example.com"}}
 MAYBE = {"template": "a", "when": "{{workflow.parameters.a}} == yes"}
 TOO_LARGE_MAYBE = [(UNKNOWN, too_large(1)[0][1])]
 WORKFLOWS = {
@@ -146,6 +149,64 @@ WORKFLOWS = {
     "a step from one": (NODES, workflow(steps({"templateRef": {"name": "t"}})), [(UNKNOWN, None)]),
     "a missing template": (NODES, workflow(steps("a")), [(UNKNOWN, None)]),
     "steps of the wrong type": (NODES, workflow({"name": "a", "steps": [1]}), [(UNKNOWN, None)]),
+    **{
+        f"a resource template with the action {action}": (
+            NODES,
+            workflow(steps("a"), {"name": "a", "resource": {"action": action, "manifest": "..."}}),
+            [(UNKNOWN, None)],
+        )
+        for action in ("create", "apply", "replace", "patch", "delete", "{{inputs.parameters.a}}")
+    },
+    "a resource template without an action": (
+        NODES,
+        workflow({"name": "a", "resource": {"manifest": "..."}}),
+        [(UNKNOWN, None)],
+    ),
+    "a resource template that only reads": (NODES, workflow({"name": "a", **GET}), []),
+    "a resource template that is never reached": (
+        NODES,
+        workflow(step("a"), {"name": "b", "resource": {"action": "delete"}}),
+        [],
+    ),
+    "the pod of a resource template": (
+        NODES,
+        workflow({"name": "a", **GET, "nodeSelector": SSD}),
+        [(UNKNOWN, "spec.templates[0].nodeSelector.disk")],
+    ),
+    "a data template": (NODES, workflow({"name": "a", **DATA}), []),
+    "the pod of a data template": (
+        NODES,
+        workflow({"name": "a", **DATA}, nodeSelector=SSD),
+        [(UNKNOWN, "spec.nodeSelector.disk")],
+    ),
+    "the agent pod has the Workflow's placement": (
+        NODES,
+        workflow({"name": "a", **HTTP}, nodeSelector=SSD),
+        [(ERROR, "spec.nodeSelector.disk")],
+    ),
+    "and not that of a template": (
+        NODES,
+        workflow(steps("a", nodeSelector=SSD), {"name": "a", **HTTP, "nodeSelector": SSD}),
+        [],
+    ),
+    "a plugin": (NODES, workflow({"name": "a", "plugin": {"slack": {}}}), [(UNKNOWN, None)]),
+    "a set of containers": (
+        NODES,
+        workflow({"name": "a", "containerSet": {"containers": [{"name": "main"}]}}),
+        [(UNKNOWN, None)],
+    ),
+    "an inline template": (NODES, workflow(steps({"inline": step("a", "5")})), [(UNKNOWN, None)]),
+    "a pause has no pod": (TAINTED, workflow({"name": "a", "suspend": {}}), []),
+    "a template of an unknown type": (
+        NODES,
+        workflow({"name": "a", "newType": {"image": "x"}}),
+        [(UNKNOWN, None)],
+    ),
+    "daemons by default": (
+        NODES,
+        workflow(step("a"), templateDefaults={"daemon": True}),
+        [(UNKNOWN, None)],
+    ),
     "suspended": (NODES, workflow(step("a", "5"), suspend=True), []),
     "one that runs": (
         [*NODES, owned(pod("p", "4", on="a"), ARGO, "Workflow", "x")],
@@ -227,6 +288,13 @@ CASES = WORKFLOWS | TRAIN_JOBS
 @pytest.mark.parametrize(("cluster", "manifest", "expected"), CASES.values(), ids=CASES.keys())
 def test_a_run_is_an_error_only_if_that_is_certain(found, cluster, manifest, expected):
     assert sorted(found(cluster, [manifest])) == expected
+
+
+def test_the_agent_of_a_cron_workflow_has_its_placement(found):
+    spec = workflow({"name": "a", **HTTP}, nodeSelector=SSD)["spec"]
+    item = resource(ARGO, "CronWorkflow", "x", workflowSpec=spec)
+
+    assert found(NODES, [item]) == [(ERROR, "spec.workflowSpec.nodeSelector.disk")]
 
 
 def test_each_template_that_cannot_fit_is_named(run):

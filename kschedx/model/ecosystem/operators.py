@@ -92,6 +92,11 @@ TRAINER_PATCHES: Final = {
     "podSpecOverrides[]": "",  # Trainer 2.0
 }
 """The lists in which a TrainJob patches its runtime, each with the path to an item's pod spec."""
+WORKFLOW_TEMPLATE_TYPES: Final = (
+    *("container", "containerSet", "steps", "dag", "script"),
+    *("resource", "data", "suspend", "http", "plugin"),
+)
+"""The fields that give a template of an Argo Workflow its type. The first that is set decides."""
 WORKFLOW_CALLS: Final = ("steps[][]", "dag.tasks[]")
 """The lists in which a template of an Argo Workflow calls other templates."""
 WORKFLOW_CONTAINERS: Final = ("sidecars[name]", "initContainers[name]")
@@ -102,7 +107,7 @@ WORKFLOW_DEFAULTS: Final = tuple(
     f"templateDefaults.{name}"
     for name in (
         *(*WORKFLOW_UNMODELLED, SELECTOR, TOLERATIONS, "affinity", PRIORITY_CLASS),
-        *("container.resources", "script.resources", "sidecars", "initContainers"),
+        *("container.resources", "script.resources", "sidecars", "initContainers", "daemon"),
     )
 )
 """The fields of a Workflow's `templateDefaults` that affect scheduling, and are not modelled."""
@@ -181,7 +186,8 @@ def _workflow_kind(resource: str, short: str, root: str = "") -> OwnerKind:
         "workflowTemplateRef",
         "hooks",
     )
-    unmodelled_in_template = (*WORKFLOW_UNMODELLED, "containerSet", "dag.target")
+    types_without_content = ("containerSet", "data", "suspend", "http", "plugin")
+    unmodelled_in_template = (*WORKFLOW_UNMODELLED, *types_without_content, "dag.target")
     return OwnerKind(
         setting_paths={
             **{setting: f"{root}{path}" for setting, path in placement.items()},
@@ -211,6 +217,7 @@ def _workflow_kind(resource: str, short: str, root: str = "") -> OwnerKind:
             **{f"{root}{name}": Scalar.PRESENCE for name in unmodelled_in_workflow},
             **{f"{template}.{name}": Scalar.PRESENCE for name in unmodelled_in_template},
             f"{template}.daemon": Scalar.FLAG,
+            f"{template}.resource.action": Scalar.WORD,
             f"{template}.initContainers[].restartPolicy": Scalar.WORD,
             **{
                 f"{template}.{call_list}.{name}": call_fields[name]

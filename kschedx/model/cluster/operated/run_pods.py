@@ -1,11 +1,11 @@
 """Derives the pods of Argo Workflows and Kubeflow TrainJobs, which need more than a table.
 
 Such a "run" has stages: the pods of one stage must fit at the same time, and each stage is checked
-alone. In a Workflow, each reachable template with a container is a stage. Where a part cannot be
+alone. In a Workflow, each reachable template that runs in a pod is a stage. Where a part cannot be
 derived, the functions yield a clause for the user in place of a stage. A `place` is one part of the
 custom resource, such as a template, and `place.below(path)` reads a field of it.
 
-Upstream: workflow/controller/workflowpod.go of Argo Workflows 4.1, and
+Upstream: workflowpod.go, operator.go and agent.go in workflow/controller of Argo Workflows 4.1, and
 pkg/runtime/core/trainingruntime.go of Kubeflow Trainer 2.3.
 """
 
@@ -29,14 +29,23 @@ from kschedx.model.ecosystem.operators import (
     WORKFLOW_CALLS,
     WORKFLOW_CONTAINERS,
     WORKFLOW_DEFAULTS,
+    WORKFLOW_TEMPLATE_TYPES,
     WORKFLOW_UNMODELLED,
 )
 from kschedx.model.ecosystem.owner_kind import CONTAINERS, RESOURCES, SELECTOR, TOLERATIONS
 from kschedx.model.snapshot.custom_resources import CustomResource
 
 _PRIORITY: Final = "priorityClassName"
-_POD_TYPES: Final = ("container", "script")
-"""The fields of which a Workflow's template has one if it runs a pod."""
+_EXECUTOR_TYPES: Final = ("resource", "data")
+"""The types of templates whose pod runs Argo's own program, and no container of the user."""
+_POD_TYPES: Final = ("container", "script", *_EXECUTOR_TYPES)
+"""The types of templates that run in a pod of their own, which kschedx derives."""
+_AGENT_TYPES: Final = ("http", "plugin")
+"""The types of templates that run in the agent, a pod of which each Workflow has at most one."""
+_AGENT_RESOURCES: Final = {
+    "requests": {"cpu": "10m", "memory": "64M"},
+    "limits": {"cpu": "100m", "memory": "256M"},
+}
 _TRAINER_JOB: Final = "node"
 """The name that Trainer's own runtimes give to the job that does the training."""
 
@@ -87,9 +96,8 @@ def _reached_stages(workflow: ResourcePart) -> Stages:
     while calls:
         name, caller, conditional = calls.popleft()
         place = templates.get(name)
-        has_pod = place is not None and any(
-            place.below(pod_type) is not None for pod_type in _POD_TYPES
-        )
+        template_type = _type_of(place) if place else ""
+        has_pod = template_type in _POD_TYPES
         # A pod inherits placement from its direct caller, so it counts once for each caller.
         key = (name, caller if has_pod else "")
         if key in seen:
@@ -100,12 +108,34 @@ def _reached_stages(workflow: ResourcePart) -> Stages:
         elif unread := _first_set_field(place, (*WORKFLOW_UNMODELLED, "containerSet")):
             yield f"the field {unread} of template {name} is not modelled"
         elif has_pod:
-            # Other steps wait for room until a step ends. A daemon keeps its room instead.
-            if place.below("daemon"):
-                yield f"template {name} is a daemon, whose pod is not counted beside the others"
+            yield from _effects_besides_pod(place)
             yield _template_stage(place, templates.get(caller), workflow, conditional=conditional)
-        else:
+        elif template_type in _AGENT_TYPES:
+            yield from _effects_besides_pod(place)
+            yield _agent_stage(place, workflow, conditional=conditional)
+        elif template_type:  # A template of the type `suspend` only waits, and has no calls.
             yield from _follow_calls(place, calls, conditional=conditional)
+        else:
+            yield f"the type of template {name} is not modelled"
+
+
+def _type_of(template: ResourcePart) -> str:
+    """Return a template's type, such as "script"; "" if it has none that kschedx knows."""
+    return next((name for name in WORKFLOW_TEMPLATE_TYPES if template.below(name) is not None), "")
+
+
+def _effects_besides_pod(template: ResourcePart) -> Iterator[str]:
+    """Yield a clause for each way in which a template affects more than the pod that runs it."""
+    name = template.name
+    template_type = _type_of(template)
+    # Other steps wait for room until a step ends. A daemon keeps its room instead.
+    if template.below("daemon"):
+        yield f"template {name} is a daemon, whose pod is not counted beside the others"
+    # The action is a verb of kubectl, so the template may start a Job or delete a Deployment.
+    if template_type == "resource" and template.below("resource.action") != "get":
+        yield f"template {name} may create, change or delete objects, which is not simulated"
+    if template_type == "plugin":
+        yield f"template {name} runs a plugin, whose containers and effects are not known"
 
 
 def _follow_calls(
@@ -161,7 +191,8 @@ def _template_stage(
             rules.pop(_PRIORITY, None)
         spec |= rules
 
-    pod_type = "container" if place.below("script") is None else "script"
+    template_type = _type_of(place)
+    pod_type = "script" if template_type == "script" else "container"
     main = (
         place.pod_rules.main_container_name,
         replace(place, paths={RESOURCES: f"{pod_type}.resources"}),
@@ -173,12 +204,36 @@ def _template_stage(
     spec["initContainers"] = [_container_entry(*container) for container in init_containers]
     pods = replace(pods, inherited_parts=inherited, containers=(main, *sidecars, *init_containers))
 
-    if "{{" in repr(spec):  # Argo fills in {{parameters}} only when the Workflow runs
+    stage = _workflow_stage(replace(pods, spec=spec), name, conditional=conditional)
+    if isinstance(stage, RunStage) and template_type in _EXECUTOR_TYPES:
+        unread_settings = "the settings of Argo's controller, which give its requests, are not read"
+        return replace(stage, doubt=stage.doubt or unread_settings)
+    return stage
+
+
+def _agent_stage(
+    template: ResourcePart, workflow: ResourcePart, *, conditional: bool
+) -> RunStage | str:
+    """Return the stage for the agent that runs a template, or a clause on why it is not derived.
+
+    The agent takes its placement only from the Workflow.
+    """
+    pods = pod_set(workflow, workflow.resource.name, whole=None)
+    spec = with_placement_of([workflow], {})
+    main_name = workflow.pod_rules.main_container_name
+    spec[CONTAINERS] = [{"name": main_name, RESOURCES: _AGENT_RESOURCES}]
+    name = f"the agent for template {template.name}"
+    return _workflow_stage(replace(pods, spec=spec), name, conditional=conditional)
+
+
+def _workflow_stage(pods: PodSet, name: str, *, conditional: bool) -> RunStage | str:
+    """Return the stage for a pod of a Workflow, or a clause if its spec is not known yet."""
+    if "{{" in repr(pods.spec):  # Argo fills in {{parameters}} only when the Workflow runs
         return f"the placement of {name} has a parameter"
     doubt = "it runs only if a condition holds" if conditional else ""
-    if value_at(spec, f"affinity.podAffinity.{REQUIRED}"):
+    if value_at(pods.spec, f"affinity.podAffinity.{REQUIRED}"):
         doubt = "its pod affinity may select the pod of another step"
-    return RunStage(replace(pods, spec=spec), name, doubt)
+    return RunStage(pods, name, doubt)
 
 
 def _containers_in(template: ResourcePart, part: str) -> list[tuple[str, ResourcePart]]:
