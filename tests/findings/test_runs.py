@@ -184,7 +184,12 @@ WORKFLOWS = {
         workflow({"name": "a", **HTTP}, nodeSelector=SSD),
         [(ERROR, "spec.nodeSelector.disk")],
     ),
-    "and not that of a template": (
+    "the user cannot lower its requests": (
+        [NODES[0], pod("p", "4", on="a")],
+        workflow({"name": "a", **HTTP}),
+        [(UNKNOWN, None)],
+    ),
+    "the agent ignores a template's placement": (
         NODES,
         workflow(steps("a", nodeSelector=SSD), {"name": "a", **HTTP, "nodeSelector": SSD}),
         [],

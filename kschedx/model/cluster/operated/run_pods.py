@@ -46,6 +46,7 @@ _AGENT_RESOURCES: Final = {
     "requests": {"cpu": "10m", "memory": "64M"},
     "limits": {"cpu": "100m", "memory": "256M"},
 }
+_UNREAD_SETTINGS: Final = "the settings of Argo's controller, which are not read, shape this pod"
 _TRAINER_JOB: Final = "node"
 """The name that Trainer's own runtimes give to the job that does the training."""
 
@@ -206,8 +207,7 @@ def _template_stage(
 
     stage = _workflow_stage(replace(pods, spec=spec), name, conditional=conditional)
     if isinstance(stage, RunStage) and template_type in _EXECUTOR_TYPES:
-        unread_settings = "the settings of Argo's controller, which give its requests, are not read"
-        return replace(stage, doubt=stage.doubt or unread_settings)
+        return replace(stage, doubt=stage.doubt or _UNREAD_SETTINGS)
     return stage
 
 
@@ -216,14 +216,21 @@ def _agent_stage(
 ) -> RunStage | str:
     """Return the stage for the agent that runs a template, or a clause on why it is not derived.
 
-    The agent takes its placement only from the Workflow.
+    The agent takes its placement only from the Workflow. No field of a template sets its requests,
+    so only what is wrong without them is certain.
     """
     pods = pod_set(workflow, workflow.resource.name, whole=None)
-    spec = with_placement_of([workflow], {})
-    main_name = workflow.pod_rules.main_container_name
-    spec[CONTAINERS] = [{"name": main_name, RESOURCES: _AGENT_RESOURCES}]
+    placement = with_placement_of([workflow], {})
+
+    def pods_with(resources: Mapping[str, Any]) -> PodSet:
+        main = {"name": workflow.pod_rules.main_container_name, RESOURCES: resources}
+        return replace(pods, spec={**placement, CONTAINERS: [main]})
+
     name = f"the agent for template {template.name}"
-    return _workflow_stage(replace(pods, spec=spec), name, conditional=conditional)
+    stage = _workflow_stage(pods_with(_AGENT_RESOURCES), name, conditional=conditional)
+    if isinstance(stage, str) or stage.doubt:
+        return stage
+    return replace(stage, doubt=_UNREAD_SETTINGS, best_case=pods_with({}))
 
 
 def _workflow_stage(pods: PodSet, name: str, *, conditional: bool) -> RunStage | str:
