@@ -6,11 +6,14 @@ version, so only that one is checked, and the user is told about the earlier one
 
 from collections.abc import Iterable, Iterator
 from posixpath import dirname
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
 from kschedx.base.words import inflect, join_few_names, printable
 from kschedx.input.files.manifest import Manifest
 from kschedx.model.snapshot.snapshot import Source
+
+RENAME_DUPLICATE: Final = "give each its own name, or remove one"
+"""The remedy for two manifests of one object that cannot be checked apart."""
 
 
 class Duplicate(NamedTuple):
@@ -25,10 +28,10 @@ class Duplicate(NamedTuple):
         return dirname(self.earlier.source.file) != dirname(self.later.source.file)
 
 
-def describe_replaced(duplicates: Iterable[Duplicate]) -> Iterator[tuple[Source, str]]:
+def describe_replaced(duplicates: Iterable[Duplicate]) -> Iterator[tuple[Source, str, str]]:
     """Yield one message for each pair of files in which the later replaces objects of the earlier.
 
-    Each message comes with the position of the first replaced manifest.
+    Each message comes after the position of the first replaced manifest, and before a remedy.
     """
     by_files: dict[tuple[str, str], list[Manifest]] = {}
     for earlier, later in duplicates:
@@ -40,4 +43,5 @@ def describe_replaced(duplicates: Iterable[Duplicate]) -> Iterator[tuple[Source,
             f"{replacer} defines {join_few_names(names)} too, "
             f"and replaces {inflect(len(names), 'it', 'them')}"
         )
-        yield replaced[0].source, printable(message)
+        remedy = RENAME_DUPLICATE if later_file == earlier_file else "check that file alone"
+        yield replaced[0].source, printable(message), remedy

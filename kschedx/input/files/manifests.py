@@ -578,8 +578,8 @@ def _build_manifests(
         skipped_inputs=(
             *builder.patches,
             *(
-                SkippedInput("part of file", "", source.file, source, why, "check that file alone")
-                for source, why in replaced
+                SkippedInput("part of file", "", source.file, source, why, remedy)
+                for source, why, remedy in replaced
             ),
         ),
         content_by_file={document.name: document.content for document in plain},

@@ -24,6 +24,7 @@ from kschedx.base.nested_values import mapping_or_empty, text_at
 from kschedx.base.record import replace
 from kschedx.base.words import join_names, printable
 from kschedx.input.files.deployer import Deployer
+from kschedx.input.files.duplicates import RENAME_DUPLICATE
 from kschedx.input.files.gitops_objects import GITOPS_KINDS
 from kschedx.input.files.manifest import Manifest, ManifestKey
 from kschedx.input.files.manifest_builder import (
@@ -53,9 +54,14 @@ from kschedx.input.repository.problems import (
 )
 from kschedx.input.repository.pruning import ARGO_CD_KINDS, is_removed
 from kschedx.input.repository.rendering import BuildOutput, Rendering
-from kschedx.input.repository.repeated_objects import earlier_manifests
+from kschedx.input.repository.repeated_objects import (
+    earlier_manifests,
+    has_pods,
+    unchecked_versions,
+)
 from kschedx.input.repository.repository import RenderedRoot, Repository
 from kschedx.input.repository.roots import FILE, FOLDER
+from kschedx.input.repository.separators import require_separate_objects
 from kschedx.input.repository.tree import ROOT
 from kschedx.input.repository.unknown_values import (
     errors_in_values,
@@ -254,6 +260,7 @@ class ManifestReader:
             problems += self._problems(build, output)
             counts.update({item.name for item in output.items})
             earlier += earlier_manifests(output.items, self._namespace)
+            problems += self._report_repeated(build, output)
             build_items = {
                 _identity_of(item, next(numbers)): (build, item)
                 for item in output.items
@@ -301,6 +308,16 @@ class ManifestReader:
             all_objects=replace(manifests.all_objects, warnings=warnings),
         )
 
+    def _report_repeated(self, build: Build, output: BuildOutput) -> Iterator[SkippedInput]:
+        """Report the objects of a build that are deployed, but not checked, for their name."""
+        if build.name.kind == "Application":  # Argo CD deploys only the last manifest of a name
+            return
+        for item in unchecked_versions(output.items, self._namespace):
+            source = self.with_shown_path(item.source or build.source)
+            why = "a later manifest has the same name, and only that one is checked"
+            name = item.name._replace(kind=f"one version of {item.name.kind}")
+            yield SkippedInput(*name, source, why, RENAME_DUPLICATE)
+
     def _report_overwritten(
         self, earlier: tuple[Build, Item], later: tuple[Build, Item]
     ) -> Iterator[SkippedInput]:
@@ -308,10 +325,9 @@ class ManifestReader:
         build, item = earlier
         later_build, later_item = later
         conflicts = item.source != later_item.source and item.spec != later_item.spec
-        is_workload = "template" in item.spec
         # Argo CD lets one source of an Application override another on purpose.
         is_override = _deployer_name(build.name) == _deployer_name(later_build.name)
-        if conflicts and is_workload and not is_override:
+        if conflicts and has_pods(item) and not is_override:
             name = shown_name(self._repository, build.name)
             later_name = shown_name(self._repository, later_build.name)
             why = printable(
@@ -342,7 +358,7 @@ class ManifestReader:
                 )
                 # Reading the file alone finds its error, which would otherwise end the whole check.
                 manifests_of([document], self._namespace, skip_others=self._skips_strays)
-                _require_separate_objects(document)
+                require_separate_objects(document)
             except KschedxError as error:
                 if is_named and self._repository.base is None:
                     raise
@@ -474,32 +490,6 @@ def _is_followed(group: str, name: Name, followed: Collection[Name]) -> bool:
         return False
     # As it is written, the object may state no namespace.
     return name in followed or name._replace(namespace="") in followed
-
-
-def _require_separate_objects(document: Document) -> None:
-    """Raise KschedxError if two objects lack the --- between them.
-
-    kustomize refuses such a file, and other tools lose the first object.
-    """
-    # A template may have two objects of which it renders only one.
-    if b"{{" in document.content and find_read_error(document):
-        return
-    # The top-level keys of the current document, and the line in which each occurs a second time.
-    seen = set[bytes]()
-    repeated = dict[bytes, int]()
-    for number, line in enumerate(document.content.splitlines(), 1):
-        key = line.partition(b":")[0]
-        if line.startswith(b"---"):
-            seen = set()
-            repeated = {}
-        elif key in seen:
-            repeated.setdefault(key, number)
-        elif key in (b"apiVersion", b"kind", b"metadata"):
-            seen.add(key)
-        if b"kind" in repeated and b"metadata" in repeated:
-            place = f"{document.name}, line {min(repeated.values())}"
-            problem = "a second object begins without a line of --- before it"
-            raise KschedxError("duplicate-key", f"{place}: {problem}")
 
 
 def _deployer_name(build: Name) -> str:

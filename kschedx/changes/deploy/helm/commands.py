@@ -45,7 +45,11 @@ from kschedx.changes.deploy.helm.revisions import (
     RevisionContent,
     stored_object,
 )
-from kschedx.changes.deploy.helm.unseen_failures import record_doubts, unused_claim_doubts
+from kschedx.changes.deploy.helm.unseen_failures import (
+    record_doubts,
+    repetition_doubts,
+    unused_claim_doubts,
+)
 from kschedx.changes.deploy.helm.upgrade import Upgrade
 from kschedx.changes.deploy.kubectl.flags import KubectlCall
 from kschedx.changes.deploy.request import Request
@@ -315,9 +319,11 @@ class _Action(Record, dict=True):
                 _snapshot_doubt(_UNSEEN_REFUSALS_DOUBT, subject=Uncertainty.HELM_REFUSALS.of())
             )
         doubts += record_doubts(self.release, number, new.content, renderer.chart, server.snapshot)
+        server_side = self._is_server_side(base)
+        doubts += repetition_doubts(new.content, is_created=base is None and not server_side)
         notes = [_DROPPED_VALUES_NOTE] if renderer.forgets_values(base) else []
         yield self.report(doubts=doubts, notes=notes)
-        return replace(new, server_side=self._is_server_side(base))
+        return replace(new, server_side=server_side)
 
     def _is_server_side(self, revision: ReleaseRevision | None) -> bool | None:
         """Return whether Helm applies server-side; None if that is not known.

@@ -58,13 +58,18 @@ class RevisionContent(Record, dict=True):
     @cached_property
     def objects(self) -> dict[ObjectName, RequestedObject]:
         """The objects that are not hooks, with the label and the annotations that Helm adds."""
-        objects: dict[ObjectName, RequestedObject] = {}
+        return {name: versions[-1] for name, versions in self.versions.items()}
+
+    @cached_property
+    def versions(self) -> dict[ObjectName, list[RequestedObject]]:
+        """All manifests of each of `objects`. A chart may define an object more than once."""
+        versions: dict[ObjectName, list[RequestedObject]] = {}
         for document in self.documents:
             if HELM_HOOKS.trigger_events(metadata_of(document)):
                 continue
             for named in objects_in_document(self._with_helm_metadata(document)):
-                objects[self.name_of(named)] = named
-        return objects
+                versions.setdefault(self.name_of(named), []).append(named)
+        return versions
 
     @cached_property
     def all_manifests(self) -> dict[ObjectName, Any]:

@@ -1,7 +1,7 @@
 """Finds the reasons why a Helm command may fail although all its objects are accepted.
 
 Helm stores each revision in a Secret, which the API server may refuse. And --wait waits for claims
-too, of which some are bound only when a pod uses them.
+too, of which some are bound only when a pod uses them. And a chart may define an object twice.
 """
 
 import gzip
@@ -49,6 +49,23 @@ def _may_be_too_large(content: RevisionContent, chart: Chart) -> bool:
     if len(record) < _MAX_RECORD_BYTES // 2:  # this saves the compression for most charts
         return False
     return len(b64encode(gzip.compress(record))) > _MAX_RECORD_BYTES
+
+
+def repetition_doubts(content: RevisionContent, *, is_created: bool) -> Iterator[Doubt]:
+    """Yield a doubt for each ordinary object of which only the last manifest is simulated.
+
+    `is_created` says that Helm sends a request to create each manifest, so that even an equal
+    second one fails. Otherwise it applies them all, and only different ones matter.
+    """
+    for name, versions in content.versions.items():
+        manifests = [named.manifest for named in versions]
+        subject = Uncertainty.OBJECT_STATE.of(name)
+        if len(manifests) > 1 and is_created:
+            clause = f"the chart defines {name} more than once, and Helm can create it only once"
+            yield Doubt(clause, subject, code=DoubtCode.MAY_BE_REFUSED)
+        elif any(manifest != manifests[-1] for manifest in manifests):
+            clause = f"the chart has different manifests for {name}, and only the last is simulated"
+            yield Doubt(clause, subject)
 
 
 def unused_claim_doubts(content: RevisionContent, cluster: Snapshot) -> Iterator[Doubt]:
