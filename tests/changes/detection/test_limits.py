@@ -8,6 +8,7 @@ from kschedx.base.errors import KschedxError
 from kschedx.changes.detection import budget_drains
 from kschedx.changes.scenarios.rollout import new_pods
 from kschedx.model.ecosystem.custom_resources import makes_pods
+from kschedx.replay.simulate.kubelet import MAX_FREED_SLOTS
 from tests.changes.detection.failing_clusters import ClusterFile
 from tests.findings import sets
 from tests.replay.simulate.clusters import deployment, node, pod, stateful_set
@@ -42,6 +43,19 @@ def test_arriving_pods_that_are_not_simulated_are_a_doubt(tmp_path, monkeypatch)
     _, screen = ClusterFile(tmp_path, *CROWDED).screen("try kubectl rollout restart sts/db")
 
     assert screen.startswith("Not checked: a pod that is created during the rollout of")
+
+
+@pytest.mark.parametrize("spacious", ["n00", f"n{MAX_FREED_SLOTS}"], ids=["last", "first"])
+def test_a_pod_that_arrives_is_tried_at_each_stop_of_a_long_rollout(tmp_path, spacious):
+    # One more pod of web fits only on one node, and only while the pod of db is gone from there.
+    names = [f"n{number:02}" for number in range(MAX_FREED_SLOTS + 1)]
+    nodes = [node(name, "2" if name == spacious else "1") for name in names]
+    others = node("web", "2"), *deployment("web", "2", "web")
+    cluster = ClusterFile(tmp_path, *nodes, *others, *stateful_set("db", "1", *names))
+
+    _, screen = cluster.screen("try --no-fixes kubectl rollout restart sts/db")
+
+    assert "only if a pod that does not exist yet arrives" in screen
 
 
 @pytest.mark.parametrize("count", [3, 8])

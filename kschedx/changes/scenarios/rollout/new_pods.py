@@ -9,8 +9,8 @@ an existing workload that can still create one. It must fit no node before the r
 can only get capacity that the rollout frees.
 """
 
-from collections.abc import Mapping, Sequence
-from itertools import islice
+from collections.abc import Iterator, Mapping, Sequence
+from itertools import chain, islice
 from typing import Final
 from weakref import WeakKeyDictionary
 
@@ -28,6 +28,7 @@ from kschedx.model.cluster.views.pod_view import PodView
 from kschedx.model.cluster.workloads.ownership import ONE_PER_NODE, Owner
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.simulate.control_plane import ControlPlane
+from kschedx.replay.simulate.effect_reader import active_pods_of
 from kschedx.replay.simulate.initial_state import InitialState
 from kschedx.replay.simulate.kubelet import MAX_FREED_SLOTS
 from kschedx.replay.simulate.live_pod import LivePod
@@ -225,6 +226,13 @@ class _HarmfulPodSearch:
         freed_nodes = {old.node for old, _ in self._freed}
         self._moved_to = sorted({live.node for live in self._pods} - freed_nodes - {""})
         """The other nodes on which the workload has pods at the end."""
+        self._later_stops: dict[str, LivePod] = {}
+        """A stopped pod for each further node, for which the simulation has kept no state."""
+        if len(world.freed) >= MAX_FREED_SLOTS:
+            kept = {live.uid for live in self._pods}
+            for old in active_pods_of(simulated.owner, world.initial.store):
+                if old.uid not in kept and old.node not in freed_nodes:
+                    self._later_stops.setdefault(old.node, old)
 
     def search(self, extra: ExtraPods) -> _HarmfulCases:
         """Return the harmful cases, and stop once more of them block than can be simulated."""
@@ -232,7 +240,7 @@ class _HarmfulPodSearch:
         less_harmful: list[tuple[Owner, str]] = []
         is_over_work_limit = extra_work_limit()
         for workload, pod in extra.items():
-            for old, cluster in self._freed:
+            for old, cluster in chain(self._freed, self._later_room_for(pod)):
                 if len(blocking) > MAX_SIMULATED_CASES:
                     return _HarmfulCases(blocking, [])
                 if is_over_work_limit():
@@ -243,6 +251,23 @@ class _HarmfulPodSearch:
                 elif blocks is not None:  # the pod fits there, but so does the replacement
                     less_harmful.append((workload, old.key))
         return _HarmfulCases(blocking, less_harmful)
+
+    def _later_room_for(self, pod: PodView) -> Iterator[tuple[LivePod, ClusterView]]:
+        """Yield each of the later stops that may make room for `pod`, with the cluster after it.
+
+        That cluster is an estimate: the last state that was kept, without the stopped pod.
+        """
+        if not self._later_stops:
+            return
+        _, cluster = self._world.freed[-1]
+        rules = self._world.scheduler.rules_if_tried(pod, cluster)
+        for name, old in self._later_stops.items():
+            if rules is None or (node := cluster.nodes.get(name)) is None:
+                continue
+            victims = _preemptible_pods(pod, node)
+            removed = tuple(view for view in node.pods if view.key == old.key or view in victims)
+            if rules.fits(node, removed=removed):
+                yield old, cluster.without_pods([old.key])
 
     def _blocks(self, pod: PodView, old: LivePod, cluster: ClusterView) -> bool | None:
         """Return whether `pod` could take the capacity that the replacement of `old` needs.
