@@ -6,6 +6,7 @@ from typing import Any
 
 import pytest
 
+from kschedx.model.cluster.scheduling.pod_groups import MAX_PODS_PER_TASK
 from tests.findings.sets import cluster, document, found, node, pod_spec, workload
 
 QUEUE = document(
@@ -57,6 +58,13 @@ CASES = {
 @pytest.mark.parametrize(("new", "expected"), CASES.values(), ids=CASES)
 def test_volcano_decides(new: str, expected: list[str]) -> None:
     assert [f"{rule} {subject}: {text}" for rule, subject, text in found(TWO, new)] == expected
+
+
+@pytest.mark.parametrize(("spec", "rules"), [({}, ["not-checked"]), ({"minAvailable": 2}, [])])
+def test_a_gang_beyond_the_simulated_pods_is_not_checked(spec, rules) -> None:
+    new = job("1", MAX_PODS_PER_TASK + 1, **spec)
+
+    assert [rule for rule, _, _ in found(TWO, new)] == rules
 
 
 @pytest.mark.parametrize("new", [job("1", 1), CASES["a Deployment of Volcano"][0]])

@@ -14,7 +14,12 @@ from kschedx.diagnosis.gangs import GroupExplanation, explain_group
 from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.volcano import PodGroup, VolcanoJob
-from kschedx.model.cluster.scheduling.pod_groups import group_of_new_job, pods_of_job, unread_kinds
+from kschedx.model.cluster.scheduling.pod_groups import (
+    MAX_PODS_PER_TASK,
+    group_of_new_job,
+    pods_of_job,
+    unread_kinds,
+)
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.snapshot.snapshot import key_of
 from kschedx.replay.engine.scheduler import Ability
@@ -43,10 +48,16 @@ def schedule_new_jobs(
     server = applied.control_plane.server
     # Create what Volcano's job controller would: a PodGroup for each job, and its pods.
     objects: list[Object] = []
+    oversized: set[ObjectName] = set()
     for job in jobs:
         group = PodGroup(metadata=job.metadata)
         pods = list(pods_of_job(job, group, cluster.snapshot, server))
-        objects += [group_of_new_job(job, [cluster.view(pod) for pod in pods]), *pods]
+        group = group_of_new_job(job, [cluster.view(pod) for pod in pods])
+        objects += [group, *pods]
+        # `pods_of_job` has a limit. Volcano would seem to wait for the pods that it leaves out.
+        largest_task = max((task.replicas for task in job.spec.tasks), default=0)
+        if min(largest_task, group.spec.min_member) > MAX_PODS_PER_TASK:
+            oversized.add(ObjectName.of(job))
     first_pod = next(item for item in objects if isinstance(item, Pod))
     scheduler = applied.control_plane.scheduler_for(first_pod)
     reason = ""
@@ -58,9 +69,12 @@ def schedule_new_jobs(
         return [VolcanoJobOutcome(ObjectName.of(job), None, reason) for job in jobs]
     cluster = cluster.with_objects(objects)
     batch = scheduler.run_batch_session(cluster)
-    return [
-        VolcanoJobOutcome(
-            ObjectName.of(job), explain_group(batch.groups[key_of(job)], batch, cluster)
-        )
-        for job in jobs
-    ]
+
+    def outcome_of(job: VolcanoJob) -> VolcanoJobOutcome:
+        name = ObjectName.of(job)
+        if name in oversized:
+            why = f"only {MAX_PODS_PER_TASK:,} pods of a task are simulated, and its gang is larger"
+            return VolcanoJobOutcome(name, None, why)
+        return VolcanoJobOutcome(name, explain_group(batch.groups[key_of(job)], batch, cluster))
+
+    return list(map(outcome_of, jobs))
