@@ -153,6 +153,21 @@ def test_a_renamed_workload_starts_on_an_empty_claim(image, is_same_app, tmp_pat
     assert ("empty-claim prod/new" in risks_of(report)) is is_same_app
 
 
+@pytest.mark.parametrize("prunes", [True, False])
+def test_a_pruned_workload_is_said_to_be_pruned(tmp_path, prunes):
+    web, *rest = clusters.deployment("web", "1", "a0")
+    applied = {"kubectl.kubernetes.io/last-applied-configuration": "{}"}
+    web = merged(web, ["metadata", "annotations"], applied)
+    settings = {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "settings"}}
+    file = saved(tmp_path, settings)
+    command = f"apply -f {file} --prune --all" if prunes else "delete deploy web"
+
+    _, screen = ClusterFile(tmp_path, *in_zones(a=1), web, *rest).screen(f"try kubectl {command}")
+
+    assert "Deployment default/web would be deleted" in screen
+    assert ("--prune selects it" in screen) is prunes
+
+
 def test_a_pod_that_returns_to_the_drained_node_is_a_side_effect(tmp_path):
     pods = clusters.deployment("web", "1", "a0", "a1", tolerations=[{"operator": "Exists"}])
 

@@ -12,6 +12,7 @@ from collections.abc import Iterator, Sequence
 from kschedx.base.record import replace
 from kschedx.base.words import format_count, join_all, join_few_names
 from kschedx.changes.detection.facts import LostNamespaces, NamespaceDeletion
+from kschedx.changes.detection.pruning import PRUNING_CAUSE
 from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.verdicts.origin import RiskOrigin
 from kschedx.changes.verdicts.risk import Issue, Risk, RiskCode, RiskTopic, certainty_verb
@@ -43,7 +44,7 @@ def detect(change: ChangeResult) -> Iterator[Risk]:
             why = "it belongs to the release"
             how = "uninstalled"
         elif command.prunes:
-            why = "the manifests lack it, and --prune selects it"
+            why = PRUNING_CAUSE
             how = "pruned"
         else:
             continue  # a command such as kubectl delete names what it deletes

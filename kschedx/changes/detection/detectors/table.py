@@ -44,6 +44,7 @@ from kschedx.changes.detection.detectors import (
     waiting_faults,
 )
 from kschedx.changes.detection.orders import with_targets_and_commands
+from kschedx.changes.detection.pruning import mark_pruned_workloads
 from kschedx.changes.detection.result import AssessmentOptions, ChangeResult, Detector
 from kschedx.changes.detection.unread_namespaces import with_unread_namespaces
 from kschedx.changes.verdicts.origin import (
@@ -104,6 +105,7 @@ def find_issues(change: ChangeResult) -> list[Issue]:
         return list(refused.detect(change))
     issues = [issue for detect in DETECTORS for issue in detect(change)]
     issues = list(namespaces.mark_namespace_deletions(issues, change))
+    issues = list(mark_pruned_workloads(issues, change))
     # `issues_of_parts` has the issues of what was simulated separately, such as Helm hooks.
     issues = list(_without_consequences([*issues, *change.issues_of_parts]))
     issues = list(room.without_idle_room(list(_without_idle_doubts(issues))))
