@@ -160,6 +160,26 @@ def test_delete_without_a_match_succeeds_with_a_note(cluster):
     assert "no Pod in namespace default matches" in screen.rows["Note"]
 
 
+@pytest.mark.parametrize("edit", ["taint nodes a=b:NoSchedule", "label pods a=b", "cordon"])
+def test_an_edit_without_a_match_succeeds_with_a_doubt(cluster, edit):
+    command = f"kubectl {edit} -l app=none"
+
+    code, screen = tried(cluster, command)
+    _, script = tried(cluster, f"{command} && kubectl delete deploy web")
+
+    assert code == 0
+    assert screen.verdict.startswith("Not checked")
+    assert "would change nothing" in screen.verdict
+    assert "Deployment default/web would be deleted" in script.verdict
+
+
+def test_set_env_without_its_container_succeeds_with_a_note(cluster):
+    code, screen = tried(cluster, "kubectl set env deploy/web -c none A=b")
+
+    assert (code, screen.verdict.partition(":")[0]) == (0, "OK")
+    assert "has no container none" in screen.rows["Note"]
+
+
 def test_what_is_not_simulated_is_no_pass(cluster):
     command = "kubectl delete nodepool general"
 
@@ -186,7 +206,8 @@ def test_error_has_its_exit_code_and_no_answer(cluster, command, code, said):
     [
         ("kubectl scale deploy/wbe --replicas=1", "did you mean"),
         ("kubectl delete node n9 --dry-run=server", "n9"),
-        ("kubectl label pods -l app=none a=b", "no Pod in namespace default matches"),
+        ("kubectl scale deploy -l app=none --replicas=1", "no Deployment in namespace default"),
+        ("kubectl set image deploy/web none=app:2", "has no container none"),
     ],
 )
 def test_a_missing_object_has_an_answer_beside_its_error(cluster, command, said):

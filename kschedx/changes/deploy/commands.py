@@ -21,7 +21,7 @@ from kschedx.changes.deploy.accounting import (
     write_for_unread_object,
 )
 from kschedx.changes.deploy.contents import contents_after_patch
-from kschedx.changes.deploy.errors import UndecidedError
+from kschedx.changes.deploy.errors import NothingToEditError, UndecidedError
 from kschedx.changes.deploy.kind_roles import KindRole, role_in_script
 from kschedx.changes.deploy.kubectl.default_flags import DefaultFlags
 from kschedx.changes.deploy.kubectl.edits import Edit, RolloutEdit
@@ -430,6 +430,18 @@ class EditObjects(ChangingCommand, kw_only=True):
                 request.doubts.extend(FieldTreatments(write, server.initial).doubts())
             except RefusedError as error:
                 request.refusals.append(error)
+            except NothingToEditError as error:
+                request.notes.append(f"{error}, so kubectl leaves it as it is")
+
+    def _if_none_matches(self, server: ScriptServer, request: Request) -> None:
+        if self.verb in ("scale", "patch"):
+            super()._if_none_matches(server, request)
+            return
+        # The other verbs succeed, so a script goes on. But a wrong selector must not pass as OK.
+        message = f"{self._describe_no_match(server)}, so kubectl {self.verb} would change nothing"
+        kind = self.selection.requested_objects[0].kind
+        subject = Uncertainty.EMPTY_SELECTION.of(kind.name, str(self.selection.label_selector))
+        request.doubts.append(Doubt(message, subject, is_about_outcome=False))
 
     def _widening_of_node_pool(self, named: RequestedObject, server: ScriptServer) -> Write | None:
         """Make the edit if it only lets a NodePool add more nodes. Otherwise return None."""

@@ -48,6 +48,10 @@ class UndecidedError(Exception):
         self.doubt = Doubt(message, subject, rows=rows, code=code)
 
 
+class NothingToEditError(Exception):
+    """Raised if kubectl leaves an object alone, warns, and goes on. The message says why."""
+
+
 def with_line_number(error: KschedxError, line: int) -> KschedxError:
     """Return the error with the number of the script's line at its start."""
     message = f"line {line}: {error.message}"

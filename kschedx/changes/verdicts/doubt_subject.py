@@ -34,6 +34,7 @@ class Uncertainty(Enum):
     DEFAULT_FLAGS = auto()
     PRUNED_OBJECTS = auto()
     DELETED_OBJECTS = auto()
+    EMPTY_SELECTION = auto()
     REMOVED_FIELDS = auto()
     EARLIER_WRITER = auto()
     EXPIRED_REVISION = auto()

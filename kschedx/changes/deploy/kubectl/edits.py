@@ -13,7 +13,7 @@ from fnmatch import fnmatchcase
 from typing import Any, Final, NamedTuple
 
 from kschedx.base.nested_values import value_at
-from kschedx.changes.deploy.errors import UndecidedError, UnreadableError
+from kschedx.changes.deploy.errors import NothingToEditError, UndecidedError, UnreadableError
 from kschedx.changes.deploy.kubectl.flags import KubectlCall
 from kschedx.changes.verdicts.doubt_subject import Uncertainty
 from kschedx.changes.verdicts.risk import DoubtCode
@@ -356,7 +356,11 @@ def set_env(call: KubectlCall) -> ParsedEdit:
                 DoubtCode.NOT_READ,
                 subject=Uncertainty.UNREAD_FIELD.of(ObjectName.of(item), "env"),
             )
-        for container in _matching_containers(document, item, call.flag_text("containers", "*")):
+        try:
+            containers = _matching_containers(document, item, call.flag_text("containers", "*"))
+        except RefusedError as error:  # unlike `set image` and `set resources`, this verb succeeds
+            raise NothingToEditError(error.message) from None
+        for container in containers:
             container["env"] = _with_variables(container.get("env") or (), values)
         return document
 
