@@ -32,8 +32,6 @@ from kschedx.model.api.storage import (
     PersistentVolumeStatus,
     StorageClass,
 )
-from kschedx.model.api.workloads.daemonset import DaemonSet
-from kschedx.model.api.workloads.deployment import Deployment
 from kschedx.model.api.workloads.job import CronJob
 from kschedx.model.api.workloads.workload import PodOwner, Scalable, Workload
 from kschedx.model.cluster.admission.webhooks import selects
@@ -42,13 +40,11 @@ from kschedx.model.cluster.storage.storage_classes import driver_of, is_static, 
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.cluster.workloads.budgets import BudgetIndex
 from kschedx.model.cluster.workloads.ownership import Owner, users_of_template
-from kschedx.model.cluster.workloads.pod_counts import has_failure_on_record
 from kschedx.model.cluster.workloads.revisions import with_restart
 from kschedx.model.cluster.workloads.scalers import workload_scaled_by
 from kschedx.model.snapshot.admission.requirements import CONFIG_KINDS
-from kschedx.model.snapshot.events import workloads_lacking_pods
 from kschedx.model.snapshot.kinds import BY_TYPE, LINK_ENDS
-from kschedx.model.snapshot.snapshot import ConfigContents, Snapshot, key_of
+from kschedx.model.snapshot.snapshot import ConfigContents, key_of
 from kschedx.replay.apiserver.objects.version import Version
 from kschedx.replay.apiserver.write import Deleted, Stored, Write, orphans_dependents
 from kschedx.replay.simulate.change import Apply, DeleteWorkload, MarkNew, PutNode, RemoveNode
@@ -62,6 +58,7 @@ from kschedx.replay.simulate.effect import BARE_POD
 from kschedx.replay.simulate.events import RESYNC, Disruption
 from kschedx.replay.simulate.kubelet import retry_starts
 from kschedx.replay.simulate.live_pod import LivePod
+from kschedx.replay.simulate.resting_controllers import workloads_with_uncreated_pods
 from kschedx.replay.simulate.simulation import Simulation
 from kschedx.replay.simulate.stopped_actors import stop_without_majority
 from kschedx.replay.simulate.world import World
@@ -499,20 +496,27 @@ class SimulationWriter(Record):
         for namespace in sorted({owner.namespace for owner in world.blocked.reasons}):
             for owner, retry_time in world.blocked.plan_retries(namespace, world.now, world.choose):
                 world.event_queue.add(retry_time, RESYNC, owner)
-        # So do those that have lacked pods from the start, if this object may be the reason.
-        for workload in _workloads_lacking_pods(world.initial.snapshot):
-            owner = Owner.of(workload)
-            if owner in world.store.workloads and _affects_admission_of(item, workload):
-                world.watched.add(world.store.top_owner(owner))
-                if workload.runs_to_completion and workload.desired_pods == workload.replicas:
-                    world.new_workloads.add(owner)  # otherwise, a Job only replaces lost pods
-                world.dirty[owner] = None  # `dirty` is the set of the workloads to sync
+        self._retry_uncreated_pods(item)
 
         # Any other object, such as a StorageClass, may let the scheduler place a Pending pod.
         if not isinstance(item, _ADMISSION_KINDS):
             for key in sorted(world.cache.pending_pods):
                 world.queue.remove(key)
                 world.enqueue(world.store.pods[key])
+
+    def _retry_uncreated_pods(self, item: Object) -> None:
+        """Wake the controllers that lack pods from the start, if `item` may be the reason."""
+        world = self._world
+        is_quota = isinstance(item, ResourceQuota)
+        resting = world.resting.offer_written_quota(item.namespace) if is_quota else ()
+        for workload in workloads_with_uncreated_pods(world.initial.snapshot):
+            owner = Owner.of(workload)
+            if owner in world.store.workloads and _affects_admission_of(item, workload):
+                world.watched.add(world.store.top_owner(owner))
+                if workload.runs_to_completion and workload.desired_pods == workload.replicas:
+                    world.new_workloads.add(owner)  # otherwise, a Job only replaces lost pods
+                if owner not in resting:
+                    world.dirty[owner] = None  # `dirty` is the set of the workloads to sync
 
 
 def put_node_action(node: Node, old: Object | None) -> PutNode:
@@ -526,14 +530,6 @@ def _provisioning_of(item: StorageClass) -> tuple[object, ...]:
     """Return the known settings that decide whether a StorageClass gives a claim a volume."""
     binds_late = item.volume_binding_mode == WAIT_FOR_FIRST_CONSUMER
     return item.provisioner, binds_late, item.allowed_topologies
-
-
-def _workloads_lacking_pods(snapshot: Snapshot) -> list[Workload]:
-    """Return the workloads whose controllers have not created all their pods."""
-    # `workloads_lacking_pods` has no Deployment, and does not count the extra pods of a surge.
-    surging = (*snapshot.all(Deployment).values(), *snapshot.all(DaemonSet).values())
-    failing = (item for item in surging if has_failure_on_record(snapshot, item))
-    return [*workloads_lacking_pods(snapshot), *failing]
 
 
 def _affects_admission_of(item: Object, workload: Workload) -> bool:

@@ -83,16 +83,23 @@ def event_subjects(pods: Iterable[Pod], snapshot: Snapshot) -> Iterator[Object]:
                 yield claim
 
 
-def workloads_lacking_pods(snapshot: Snapshot) -> list[Workload]:
+def workloads_lacking_pods(snapshot: Snapshot, namespace: str = "") -> list[Workload]:
     """Return the workloads that have fewer pods than they should.
 
-    Only direct owners of pods count, so a ReplicaSet is returned and not its Deployment.
+    Only direct owners of pods count, so a ReplicaSet is returned and not its Deployment. An empty
+    `namespace` stands for all.
     """
+
+    def objects[T: Object](kind: type[T]) -> Iterable[T]:
+        return (
+            snapshot.in_namespace(kind, namespace) if namespace else snapshot.all(kind)
+        ).values()
+
     kinds = (kind for kind in WORKLOADS if not kind.uses_replica_sets)
-    items = [item for kind in kinds for item in snapshot.all(kind).values() if item.desired_pods]
+    items = [item for kind in kinds for item in objects(kind) if item.desired_pods]
     active_pods = Counter(
         (owner.kind, pod.namespace, owner.name)
-        for pod in snapshot.all(Pod).values()
+        for pod in objects(Pod)
         if (owner := pod.metadata.controller) is not None and not (pod.terminal or pod.terminating)
     )
     return [

@@ -100,6 +100,10 @@ class BlockedControllers:
         elif owner in self.reasons:
             del self.reasons[owner], self._backoffs[owner]
 
+    def skip_next_retry(self, owner: Owner) -> None:
+        """Leave a controller out of `plan_retries` until its next sync."""
+        self._planned.add(owner)
+
     def plan_retries(
         self, namespace: str, now: Seconds, choose: Callable[[int], int]
     ) -> Iterator[tuple[Owner, Seconds]]:

@@ -107,6 +107,11 @@ class InitialState(Record, dict=True):
         return {}
 
     @cached_property
+    def refused_by_quota(self) -> dict[str, list[Owner]]:
+        """The cache of `RestingControllers`, by namespace."""
+        return {}
+
+    @cached_property
     def start_delays(self) -> dict[Hashable, int]:
         """The cache of `Starts.probe_delay_of`."""
         return {}

@@ -61,10 +61,15 @@ def seed_of(number: int) -> int:
 class Race(Enum):
     """A race that may recur in a simulation. `Choices.decide_race` decides how it ends.
 
-    The races are tried for OpenKruise and LeaderWorkerSet. Each may end the same way throughout a
-    rollout, or differently each time. `kschedx why` proposes a change of the template only if it
-    works whichever way each race ends.
+    The races for quota are tried for all workloads, and the others for OpenKruise and
+    LeaderWorkerSet. Each may end the same way throughout a rollout, or differently each time.
+    `kschedx why` proposes a change of the template only if it works whichever way each race ends.
     """
+
+    RESTING_CONTROLLER_RETRIES = auto()
+    """A controller that has long waited for quota takes what a pod frees, before anyone else."""
+    RESTING_CONTROLLERS_COMPETE = auto()
+    """The same in a namespace with several such controllers, which also race each other."""
 
     NEW_POD_OVERTAKES = auto()
     """A new pod overtakes a pod that was Pending in the snapshot, even one of higher priority.
@@ -92,8 +97,11 @@ class Race(Enum):
     """
 
 
+_RACES_FOR_QUOTA: Final = frozenset(
+    {Race.RESTING_CONTROLLER_RETRIES, Race.RESTING_CONTROLLERS_COMPETE}
+)
 RACING_KINDS: Final = frozenset({"CloneSet", "StatefulSet.apps.kruise.io", "LeaderWorkerSet"})
-"""The kinds whose real controllers showed these races. They are not tried for others."""
+"""The kinds whose real controllers showed the races for room, which others do not get."""
 
 
 class TieOrder(Enum):
@@ -202,10 +210,11 @@ class Choices:
     def sample_count(self) -> int:
         """The number of pseudo-random orders to simulate after this one.
 
-        It is 0 unless this is the first order of a search, and a race has come up in it.
+        It is 0 unless this is the first order of a search, and a race has come up in it. A single
+        resting controller comes first or last, which needs no samples.
         """
         is_first_order = self.least_favourable and not self.random_state
-        if not (self.races and is_first_order):
+        if not (is_first_order and self.races.keys() - {Race.RESTING_CONTROLLER_RETRIES}):
             return 0
         return min(MAX_SAMPLES, _MAX_SAMPLED_CHOICES // len(self.made))
 
@@ -319,8 +328,10 @@ def explore[R: Run](
     first = Choices(takes_last_option=order == "best")
     worst = best = simulate(first)
     had_choices = bool(first.option_counts)
+    # One order would name the winner of such a race as certain, even in a run that succeeds.
+    races_for_quota = not _RACES_FOR_QUOTA.isdisjoint(first.races)
     if order == "both" and had_choices and runs_after is not None:
-        max_runs = min(max_runs, runs_after(worst))
+        max_runs = min(max_runs, max(runs_after(worst), 2 if races_for_quota else 1))
     if order != "both" or not had_choices or max_runs == 1:
         return Exploration(worst, best, 1, complete=not had_choices)
 
@@ -331,7 +342,8 @@ def explore[R: Run](
     max_runs += first.sample_count
     while queue and worst.succeeds == best.succeeds:  # until one order fails and one succeeds
         # Even without budget, a failure is reported only after the most favourable order was tried.
-        if run_count >= max_runs or (is_out_of_work() and (run_count > 1 or worst.succeeds)):
+        may_stop = run_count > 1 or (worst.succeeds and not races_for_quota)
+        if run_count >= max_runs or (is_out_of_work() and may_stop):
             return Exploration(
                 worst,
                 best,

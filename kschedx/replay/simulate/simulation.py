@@ -44,6 +44,7 @@ from kschedx.replay.simulate.events import (
     EVICTION,
     GONE,
     RESYNC,
+    RETRY,
     STOPPED,
     PlannedEvent,
 )
@@ -98,6 +99,7 @@ def reconcile(world: World) -> bool:
         charge_work(Units.CONTROLLER_SYNCED)
         controller_of(world, owner).sync()
         world.blocked.finish_sync(owner, world.now)
+        world.resting.finish_sync(owner)
         synced += 1
         if synced > MAX_SYNCS:
             world.settled = False
@@ -328,7 +330,7 @@ class Simulation:
                 world.dirty[subject] = None
         elif code == ARRIVES:
             world.create_bare_pod(subject)
-        elif code in (AUTOSCALER, CLIENT, EVICTION):
+        elif code in (AUTOSCALER, CLIENT, EVICTION, RETRY):
             subject()  # the subject of these events is a function
         else:
             kubelet.handle_event(world, code, subject, uid)

@@ -15,20 +15,25 @@ class SyncQueue(dict[Owner, None]):
 
     def __init__(self, choices: Choices) -> None:
         self._choices = choices
-        self._heap: list[tuple[str, Owner]] = []
+        self._heap: list[tuple[int, str, Owner]] = []
         """All queued workloads with their sort keys, and perhaps some that were removed since."""
 
     def __setitem__(self, owner: Owner, value: None) -> None:
         if owner not in self:
             is_usual = self._choices.tie_order is TieOrder.USUAL
             key = "" if is_usual else self._choices.tie_key(" ".join(owner))
-            heappush(self._heap, (key, owner))
+            heappush(self._heap, (1, key, owner))
             super().__setitem__(owner, value)
+
+    def put_first(self, owner: Owner) -> None:
+        """Queue a workload before those that are added in the usual way."""
+        heappush(self._heap, (0, self._choices.tie_key(" ".join(owner)), owner))
+        super().__setitem__(owner, None)
 
     def pop_first(self) -> Owner:
         """Remove and return the workload that sorts first. The queue must not be empty."""
-        _, owner = heappop(self._heap)
+        _, _, owner = heappop(self._heap)
         while owner not in self:
-            _, owner = heappop(self._heap)
+            _, _, owner = heappop(self._heap)
         del self[owner]
         return owner

@@ -210,6 +210,8 @@ class World(WorldState):
         self.create_claims(allowed_ephemeral_claims(pod, self.snapshot))
         if device_claims:
             self.set_objects(device_claims)
+        if self.resting.woken and (workload := self.store.workload_of(live)) in self.resting.woken:
+            self.watched.add(workload)  # it owes this pod to the change
         self.store.pods.put(live)
         self.notify_pod_changed(live)
         self.record_event("created", live)
@@ -412,6 +414,7 @@ class World(WorldState):
 
         This is called when the pod `live` stops counting towards the quota.
         """
+        self.resting.offer_quota_of(live)
         for owner, retry_at in self.blocked.plan_retries(live.pod.namespace, self.now, self.choose):
             self.event_queue.add(retry_at, RESYNC, owner)
             if retry_at - self.now >= MIN_REPORTED_BACKOFF_SECONDS:

@@ -31,6 +31,7 @@ from kschedx.replay.simulate.control_plane import ControlPlane
 from kschedx.replay.simulate.events import EventQueue, SimulationEvent
 from kschedx.replay.simulate.live_pod import LivePod
 from kschedx.replay.simulate.orders import Choices
+from kschedx.replay.simulate.resting_controllers import RestingControllers
 from kschedx.replay.simulate.scheduler_cache import SchedulerCache
 from kschedx.replay.simulate.starts import StartChecks
 from kschedx.replay.simulate.sync_queue import SyncQueue
@@ -123,6 +124,8 @@ class WorldState:
         """Pods that have changed since the last sync of the disruption controller."""
         self.blocked = BlockedControllers()
         """The controllers whose new pods the API server refuses, as when a quota is used up."""
+        self.resting = RestingControllers(self, control_plane)
+        """The controllers whose new pods a quota has refused since before the start."""
         self.unsimulated_pods: dict[Owner, int] = {}
         """Number of pods of each controller that are only counted, because there are too many."""
         self.stopped_because = ""

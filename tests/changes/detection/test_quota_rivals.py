@@ -1,37 +1,158 @@
-"""A workload that waits for a quota may take the share that another one frees for a moment."""
+"""A workload that waits for a quota takes what a change frees, perhaps before the change's pods."""
+
+import json
 
 import pytest
 
 from tests.changes.detection.failing_clusters import ClusterFile
-from tests.replay.simulate.clusters import deployment, node
+from tests.questions import ask
+from tests.replay.simulate.clusters import deployment, node, spec, stateful_set
+from tests.screens import flat
 
-QUOTA = {
-    "apiVersion": "v1",
-    "kind": "ResourceQuota",
-    "metadata": {"name": "compute", "namespace": "default"},
-    "spec": {"hard": {"requests.cpu": "3"}},
-}
+NO_SURGE = {"strategy": {"rollingUpdate": {"maxSurge": 0, "maxUnavailable": 1}}}
+WEB = deployment("web", "1", "n0", "n1", "n1", workload_spec=NO_SURGE)
+DELETE_POD = "try --no-fixes kubectl delete pod web-old-0"
+SCALE_DOWN = "try --no-fixes kubectl scale deployment/web --replicas=2"
 
 
-def short_of_pods(cpu):
+def quota(cpu):
+    return {
+        "apiVersion": "v1",
+        "kind": "ResourceQuota",
+        "metadata": {"name": "compute", "namespace": "default"},
+        "spec": {"hard": {"requests.cpu": cpu}},
+    }
+
+
+def short_of_pods(name="batch", cpu="1", **more):
     """Return a Deployment that wants one pod, and has none."""
-    return deployment("batch", cpu, "n1")[:-1]
+    return deployment(name, cpu, "n1", **more)[:-1]
+
+
+def cluster(folder, *others, nodes=2, cpu="3"):
+    """Return a cluster in which the three pods of `web` fill the quota."""
+    return ClusterFile(
+        folder, *(node(f"n{n}", "16") for n in range(nodes)), quota(cpu), *WEB, *others
+    )
+
+
+def ready_in_the_end(report):
+    return {
+        effect["workload"]["name"]: (effect["after"]["min"], effect["after"]["max"])
+        for effect in report["effects"]
+    }
+
+
+def manifests(folder, *items):
+    file = folder / "manifests.json"
+    without_uids = [item | {"metadata": item["metadata"] | {"uid": None}} for item in items]
+    file.write_text(json.dumps({"apiVersion": "v1", "kind": "List", "items": without_uids}))
+    return file
+
+
+@pytest.mark.parametrize("nodes", [2, 60])
+@pytest.mark.parametrize(
+    "command", ["delete pod web-old-0", "drain n0", "rollout restart deployment/web"]
+)
+def test_a_replacement_may_lose_its_share(tmp_path, command, nodes):
+    full = cluster(tmp_path, *short_of_pods(), nodes=nodes)
+
+    report = full.report(f"try --no-fixes kubectl {command}")
+
+    assert ready_in_the_end(report) == {"web": (2, 3), "batch": (0, 1)}
+    risks = report["assessment"]["risks"]
+    assert {(risk["workload"]["name"], risk["isCertain"]) for risk in risks} == {("web", False)}
+    assert full.screen(f"try --no-fixes kubectl {command}")[0] == 1
+
+
+def test_a_replacement_that_no_quota_has_refused_yet_may_lose_its_share(tmp_path):
+    full = cluster(tmp_path, *stateful_set("db", "1", "n0", "n1"), *short_of_pods(), cpu="5")
+
+    report = full.report("try --no-fixes kubectl delete pod db-1 --force --grace-period=0")
+
+    assert ready_in_the_end(report) == {"db": (1, 2), "batch": (0, 1)}
 
 
 @pytest.mark.parametrize(
-    ("others", "opening"),
-    [
-        (short_of_pods("1"), "Not checked: Deployment default/web may lose its share of"),
-        (short_of_pods("4"), "OK"),
-        ([], "OK"),
-    ],
-    ids=["a rival that fits", "a rival that never fits", "no rival"],
+    "others",
+    [short_of_pods(cpu="4"), short_of_pods(priorityClassName="missing"), []],
+    ids=["a rival that never fits", "a rival that is refused anyway", "no rival"],
 )
-def test_a_replacement_that_waits_for_the_quota(tmp_path, others, opening):
-    web = deployment("web", "1", "n1", "n1", "n1")
+def test_a_replacement_without_a_real_rival_is_ok(tmp_path, others):
+    code, screen = cluster(tmp_path, *others).screen(DELETE_POD)
 
-    _, screen = ClusterFile(tmp_path, node("n1", "16"), QUOTA, *web, *others).screen(
-        "try --no-fixes kubectl delete pod web-old-0"
-    )
+    assert (code, screen[:2]) == (0, "OK")
+    assert "batch" not in screen
 
-    assert screen.startswith(opening)
+
+def test_a_workload_that_lacks_a_pod_despite_enough_quota_is_promised_nothing(tmp_path):
+    report = cluster(tmp_path, *short_of_pods(), cpu="9").report(SCALE_DOWN)
+
+    assert ready_in_the_end(report) == {"web": (2, 2)}
+
+
+def test_all_waiting_workloads_get_their_pods_if_a_deletion_frees_enough(tmp_path):
+    ledger = stateful_set("ledger", "1", "n0", "n1")[:-1]
+    full = cluster(tmp_path, *short_of_pods(), *ledger, cpu="4")
+
+    report = full.report("try --no-fixes kubectl delete deployment/web")
+
+    assert ready_in_the_end(report) == {"web": (0, 0), "batch": (1, 1), "ledger": (2, 2)}
+
+
+def test_a_job_gets_the_pod_for_its_last_completion(tmp_path):
+    template = {"spec": spec("1", restartPolicy="Never")}
+    job = {
+        "apiVersion": "batch/v1",
+        "kind": "Job",
+        "metadata": {"name": "batch", "namespace": "default", "uid": "batch"},
+        "spec": {"parallelism": 3, "completions": 5, "template": template},
+        "status": {"succeeded": 4},
+    }
+
+    report = cluster(tmp_path, job).report("try --no-fixes kubectl delete deployment/web")
+
+    assert ready_in_the_end(report)["batch"] == (1, 1)
+
+
+def test_any_of_three_waiting_workloads_may_get_the_share_and_none_is_a_risk(tmp_path):
+    rivals = [item for name in "abc" for item in short_of_pods(name)]
+
+    report = cluster(tmp_path, *rivals).report(SCALE_DOWN)
+
+    assert ready_in_the_end(report) == {"web": (2, 2), "a": (0, 1), "b": (0, 1), "c": (0, 1)}
+    assert report["assessment"]["verdict"] == "ok"
+
+
+@pytest.mark.parametrize("nodes", [2, 60])
+def test_check_says_that_a_rollout_may_lose_its_share(tmp_path, nodes):
+    smaller = deployment("web", "999m", "n0", "n1", "n1", workload_spec=NO_SURGE)[0]
+    full = cluster(tmp_path, *short_of_pods(), nodes=nodes)
+
+    code, screen, _ = ask(*full.arguments(f"check {manifests(tmp_path, smaller)}"))
+
+    assert code == 1
+    assert "the rollout of Deployment default/web may deadlock" in flat(screen)
+
+
+@pytest.mark.parametrize(
+    "gives_room",
+    [quota("4"), deployment("web", "1", "n1", "n1", workload_spec=NO_SURGE)[0]],
+    ids=["a raised quota", "a scale-down"],
+)
+@pytest.mark.parametrize(
+    ("command", "words"),
+    [
+        ("check", "Deployment default/api may not get its only pod"),
+        ("try --no-fixes kubectl apply -f", "creating Deployment default/api may deadlock"),
+    ],
+)
+def test_a_new_workload_may_lose_the_room_that_its_change_makes(
+    tmp_path, gives_room, command, words
+):
+    file = manifests(tmp_path, gives_room, deployment("api", "1", "n1")[0])
+
+    code, screen, _ = ask(*cluster(tmp_path, *short_of_pods()).arguments(f"{command} {file}"))
+
+    assert code == 1
+    assert words in flat(screen)

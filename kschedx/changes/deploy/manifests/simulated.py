@@ -38,6 +38,7 @@ from kschedx.model.api.meta import Object
 from kschedx.model.api.metrics import PodMetrics
 from kschedx.model.api.node import Node
 from kschedx.model.api.pod import Pod
+from kschedx.model.api.policy import ResourceQuota
 from kschedx.model.api.release import Release
 from kschedx.model.api.storage import (
     PersistentVolume,
@@ -75,6 +76,7 @@ from kschedx.replay.simulate.live_pod import LivePod
 from kschedx.replay.simulate.orders import Choices
 from kschedx.replay.simulate.run import Result, run
 from kschedx.replay.simulate.scenario import Scenario
+from kschedx.replay.simulate.simulation import Simulation
 from kschedx.replay.simulate.world import World
 
 _CREATED_IN_SIMULATION = frozenset({*KINDS_WITH_PODS, PersistentVolumeClaim})
@@ -136,6 +138,7 @@ class ManifestApply(Scenario, kw_only=True):
         new_owners = dict.fromkeys(target.owner for target in (*created, *jobs))
         actions: list[Action] = [
             MarkNew(tuple(new_owners)),
+            _OfferChangedQuotas(self.plan.before),
             *(CreatePod(admit_pod(pod, admission, f"applied-{pod.key}")) for pod in bare_pods),
             Apply(tuple(workloads_of(written))),
             Settle(),
@@ -161,6 +164,25 @@ class ManifestApply(Scenario, kw_only=True):
                 continue
             if not target.why_not_simulated:
                 yield target
+
+
+class _OfferChangedQuotas(Action):
+    """Let the controllers that wait for a quota race for what the manifests add to it."""
+
+    before: Snapshot
+    """The cluster with the earlier quotas."""
+
+    def perform(self, simulation: Simulation) -> None:
+        world = simulation.world
+        namespaces = set()
+        for key, old in self.before.all(ResourceQuota).items():
+            new = world.snapshot.get(ResourceQuota, key)
+            if new is None or new.spec != old.spec:
+                namespaces.add(old.namespace)
+        for namespace in sorted(namespaces):
+            old_quotas = self.before.in_namespace(ResourceQuota, namespace).values()
+            world.resting.rest_under(old_quotas, namespace)
+            world.resting.offer_written_quota(namespace)
 
 
 class SimulatedApply(Record, dict=True):

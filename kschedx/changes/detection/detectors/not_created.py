@@ -6,6 +6,7 @@ there, and the detector `stuck` reports that.
 """
 
 from collections.abc import Iterator
+from typing import Final
 
 from kschedx.base.record import replace
 from kschedx.changes.deploy.target import SAME
@@ -32,6 +33,11 @@ from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.admission.pod_creation import CreationRefusal
 from kschedx.model.cluster.admission.quotas import QuotaRefusal
 from kschedx.rows.refusals import class_rows, refusal_reason, refusal_rows
+from kschedx.rows.row import Label, Row
+
+_RACE_ROW: Final = Row(
+    Label.UNSURE, "depends on timing: a workload that waits for the quota may take it first"
+)
 
 
 def detect(change: ChangeResult) -> Iterator[Risk]:
@@ -45,6 +51,8 @@ def detect(change: ChangeResult) -> Iterator[Risk]:
                 yield risk_of_refusal(RiskTopic.POD_REFUSED, origin)
             else:
                 risk = risk_of_stopped_pods(RiskTopic.POD_REFUSED, origin)
+                if not pods.refusals and pods.has_lost_race_for_quota:
+                    risk = replace(risk, is_certain=False)
                 yield unless_helped(as_seen_in_runs(risk, change), change)
     for write in change.writes:
         # The simulation creates a Workload's pods itself, but not those of a kind such as CronJob.
@@ -110,11 +118,16 @@ def _pods_over_quota(pods: NewPods, refusal: CreationRefusal) -> RiskOrigin:
         fields = suspects.fields_for_quota(pods.target.template.spec, refusal.resource)
         if missing < wanted:  # some pods are created, so there may just be too many
             fields = (*suspects.replica_fields(wanted), *fields)
+    headline = format_pods_would_not(missing, wanted, pods.name, "be created", noun)
+    rows = tuple(refusal_rows(refusal, missing))
+    if pods.has_lost_race_for_quota:
+        headline = f"{pods.name} may not get {format_part_of_total(missing, wanted, noun)}"
+        rows = (*rows, _RACE_ROW)
     return RiskOrigin(
         pods.name,
-        format_pods_would_not(missing, wanted, pods.name, "be created", noun),
+        headline,
         refusal_reason(refusal),
-        tuple(refusal_rows(refusal, missing)),
+        rows,
         suspect_fields=fields,
         about="quota",
         amount=missing,

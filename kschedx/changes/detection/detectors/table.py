@@ -29,7 +29,6 @@ from kschedx.changes.detection.detectors import (
     policies,
     possible_rollouts,
     preemption,
-    quota_rivals,
     refused,
     room,
     shared_claims,
@@ -78,7 +77,6 @@ DETECTORS: Final[Sequence[Detector]] = (
     deadline.detect,  # a time limit is exceeded
     unchecked_pods.detect,  # it is not known whether new pods run
     doubts.detect,  # something was not read, or is not simulated
-    quota_rivals.detect,  # another workload may take the quota that a replacement needs
     traffic.detect,  # a Service may lose its pods, or loses them for a time
     links.detect,  # a port, a name or a selector no longer agrees with another object
     no_rollout.detect,  # the next rollout would get stuck

@@ -24,6 +24,7 @@ from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.simulate import kubelet
 from kschedx.replay.simulate.controllers.kinds import controller_of
 from kschedx.replay.simulate.live_pod import LivePod
+from kschedx.replay.simulate.orders import Choices
 from kschedx.replay.simulate.pod_limit import room_on_empty_nodes
 from kschedx.replay.simulate.scenario import Simulated
 from kschedx.replay.simulate.world import World
@@ -164,6 +165,17 @@ class NewPods(Record, dict=True):
         ]
         is_excused = refusals and (self.had_no_room or self._runs_after_other_jobs())
         return () if is_excused else refusals
+
+    @cached_property
+    def has_lost_race_for_quota(self) -> bool:
+        """Whether more of the pods are created if the controllers that wait for quota come last."""
+        namespace = self.target.owner.namespace
+        has_rival = any(owner.namespace == namespace for owner in self.world.resting.woken)
+        # Pods that are `PLACED` are simulated in only one order, in which the rivals come first.
+        if not (has_rival and self.course is Course.PLACED):
+            return False
+        with_late_rivals = self.run.scenario.simulate(Choices(takes_last_option=True))
+        return len(self.target.pods_in(with_late_rivals.world)) > len(self.live)
 
     def _runs_after_other_jobs(self) -> bool:
         """Return whether this is a CronJob whose only pod fits its quota once other new Jobs end.

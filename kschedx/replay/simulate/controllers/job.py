@@ -52,6 +52,8 @@ class JobController(ReplicaController[Job]):
             return 0
         if self.owner in self.world.new_workloads:
             return self.item.replicas
+        if self.world.store.top_owner(self.owner) in self.world.resting.woken:
+            return self.item.desired_pods  # only a quota has kept it from having these
         return self.world.initial.count_active_pods(self.owner)
 
     def sync(self) -> None:
