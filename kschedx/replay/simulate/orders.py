@@ -68,8 +68,8 @@ class Race(Enum):
 
     RESTING_CONTROLLER_RETRIES = auto()
     """A controller that has long waited for quota takes what a pod frees, before anyone else."""
-    RESTING_CONTROLLERS_COMPETE = auto()
-    """The same in a namespace with several such controllers, which also race each other."""
+    RAISED_QUOTA_IS_TAKEN = auto()
+    """The only such controller of a namespace takes what a written quota adds, before others."""
 
     NEW_POD_OVERTAKES = auto()
     """A new pod overtakes a pod that was Pending in the snapshot, even one of higher priority.
@@ -97,9 +97,7 @@ class Race(Enum):
     """
 
 
-_RACES_FOR_QUOTA: Final = frozenset(
-    {Race.RESTING_CONTROLLER_RETRIES, Race.RESTING_CONTROLLERS_COMPETE}
-)
+_RACES_FOR_QUOTA: Final = frozenset({Race.RESTING_CONTROLLER_RETRIES, Race.RAISED_QUOTA_IS_TAKEN})
 RACING_KINDS: Final = frozenset({"CloneSet", "StatefulSet.apps.kruise.io", "LeaderWorkerSet"})
 """The kinds whose real controllers showed the races for room, which others do not get."""
 
@@ -210,11 +208,11 @@ class Choices:
     def sample_count(self) -> int:
         """The number of pseudo-random orders to simulate after this one.
 
-        It is 0 unless this is the first order of a search, and a race has come up in it. A single
-        resting controller comes first or last, which needs no samples.
+        It is 0 unless this is the first order of a search, and a race has come up in it. The race
+        for a raised quota does not recur, so it needs no samples.
         """
         is_first_order = self.least_favourable and not self.random_state
-        if not (is_first_order and self.races.keys() - {Race.RESTING_CONTROLLER_RETRIES}):
+        if not (is_first_order and self.races.keys() - {Race.RAISED_QUOTA_IS_TAKEN}):
             return 0
         return min(MAX_SAMPLES, _MAX_SAMPLED_CHOICES // len(self.made))
 

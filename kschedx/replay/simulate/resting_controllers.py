@@ -81,15 +81,16 @@ class RestingControllers:
         """Let the controllers race for the quota of the pod `live`, which has stopped counting."""
         for owner in self._with_enough_quota(live.pod.namespace):
             if owner != live.owner:  # the loss of its pod makes that one sync anyway
-                self._race(owner)
+                self._race(Race.RESTING_CONTROLLER_RETRIES, owner)
 
     def offer_written_quota(self, namespace: str) -> list[Owner]:
         """Let the controllers of a namespace react to a changed quota, and return them all."""
         resting = self._resting(namespace)
         with_enough_quota = self._with_enough_quota(namespace)
+        race = Race.RAISED_QUOTA_IS_TAKEN if len(resting) == 1 else Race.RESTING_CONTROLLER_RETRIES
         for owner in resting:
             if owner in with_enough_quota:
-                self._race(owner)
+                self._race(race, owner)
             else:
                 self._retry(owner)  # in vain, which shows how the changed quota refuses it
         return resting
@@ -111,11 +112,9 @@ class RestingControllers:
             self._retried.discard(owner)
             self._awake.add(owner)
 
-    def _race(self, owner: Owner) -> None:
+    def _race(self, race: Race, owner: Owner) -> None:
         """Let a controller try again before anyone else, or else after the longest pause."""
         world = self._world
-        is_alone = len(self._refused_by_namespace[owner.namespace]) == 1
-        race = Race.RESTING_CONTROLLER_RETRIES if is_alone else Race.RESTING_CONTROLLERS_COMPETE
         if world.choices.decide_race(race) == 0:
             self._retry(owner)
         elif owner.namespace not in self._with_late_retry:
@@ -134,7 +133,7 @@ class RestingControllers:
         self._with_late_retry.discard(namespace)
         owners = [owner for owner in self._with_enough_quota(namespace) if owner not in tried]
         if len(owners) > 1:
-            first = owners[world.choices.decide_race(Race.RESTING_CONTROLLERS_COMPETE, len(owners))]
+            first = owners[world.choices.decide_race(Race.RESTING_CONTROLLER_RETRIES, len(owners))]
             self._retry(first)
             the_others = partial(self._retry_late, namespace, tried | {first})
             world.event_queue.add(world.now, RETRY, the_others)

@@ -50,3 +50,14 @@ def test_step_of_a_walk_ends_as_predicted(walk, number, tmp_path):
         for risk in report["assessment"]["risks"]:
             if risk["verdict"] == "stuck" and risk["isCertain"] and risk.get("workload"):
                 assert not step["after"].get(risk["workload"]["name"], {}).get("well"), risk
+
+
+def test_a_rollout_may_deadlock_if_a_waiting_workload_takes_a_later_share_of_quota(tmp_path):
+    # Here the rollout completes if the other workload takes the first share, or comes last.
+    step = steps_of("a-4")[9]
+    file = tmp_path / "cluster.json"
+    file.write_text(json.dumps({"apiVersion": "v1", "kind": "List", "items": step["before"]}))
+
+    report = tried(("-f", str(file), "--complete"), step["script"], "--no-fixes", *TIMING)
+
+    assert "shop/search may deadlock after 1 of 3 pods" in report["message"]
