@@ -180,6 +180,21 @@ def test_karpenter_finds_the_newest_pod_of_a_daemon_set_without_reading_the_othe
     assert many["ObjectMeta.controller"] == few["ObjectMeta.controller"] > 0
 
 
+def calls_for_new_priority_of_daemon_pods(count):
+    snapshot = snapshot_with_daemon_sets(count)
+    view = control_plane(KubeScheduler(RELEASE)).initial_state(snapshot).cluster
+    raised = [item.with_spec(priority=7) for item in snapshot.all(Pod).values()]
+    nodes = view.with_objects(raised).nodes.values()
+    assert [item.priority for host in nodes for item in host.pods] == [7] * len(raised)
+    return count_calls(view.with_objects, raised)
+
+
+def test_a_view_updates_its_indexes_once_for_many_changed_pods():
+    few, many = map(calls_for_new_priority_of_daemon_pods, (FEW, MANY))
+
+    assert many["update_namespace_index"] == few["update_namespace_index"] > 0
+
+
 def test_index_follows_a_few_steps_without_comparing_the_earlier_changes():
     names = [str(number) for number in range(2 * MAX_SIZE_TO_COPY)]
     before = updated_mapping(dict.fromkeys(names, "a"), dict.fromkeys(names, "b"))

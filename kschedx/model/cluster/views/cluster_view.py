@@ -47,6 +47,7 @@ from kschedx.model.cluster.views.pod_indexes import (
     NodesByAntiAffinity,
     PodsByNamespace,
     PodsOnNodes,
+    add_pods,
     index_by_anti_affinity,
     index_by_namespace,
     select_pods,
@@ -518,13 +519,10 @@ class ClusterView:
                 NodeView(node, old[node.name].pods if node.name in old else ()) for node in nodes
             )
             changed = changed.with_nodes(views)
-        for pod in pods:
-            name = pod.pod.spec.node_name
-            if not name:
-                changed = changed.with_pending_pod(pod)
-            elif name in changed.nodes:
-                changed = changed.with_pod_on(pod, name)
-        return changed
+        if not pods:
+            return changed
+        hosts, waiting = add_pods(pods, changed.nodes, changed.waiting)
+        return changed._replace_nodes(hosts, waiting)
 
     def without_objects(self, kind: type[Object], keys: Iterable[str]) -> ClusterView:
         keys = set(keys)

@@ -37,6 +37,27 @@ def index_by_namespace(nodes: Iterable[NodeView]) -> PodsByNamespace:
     return index
 
 
+def add_pods(
+    pods: Iterable[PodView], nodes: Mapping[str, NodeView], waiting: Mapping[str, PodView]
+) -> tuple[dict[str, NodeView], dict[str, PodView]]:
+    """Return the nodes that gain some of `pods`, and all pending pods with those that have no node.
+
+    A view can then update its indexes once, and not for each of a DaemonSet's thousands of pods.
+    """
+    hosts: dict[str, NodeView] = {}
+    all_waiting = dict(waiting)
+    for pod in pods:
+        name = pod.pod.spec.node_name
+        if not name:
+            all_waiting[pod.key] = pod
+        elif name in nodes:
+            if hosts:  # Each pod counts as a change, and the view charges for the first.
+                charge_work(Units.CLUSTER_CHANGED)
+            all_waiting.pop(pod.key, None)
+            hosts[name] = hosts.get(name, nodes[name]).with_pod(pod)
+    return hosts, all_waiting
+
+
 def update_namespace_index(
     old_index: PodsByNamespace,
     old_nodes: Mapping[str, NodeView],
