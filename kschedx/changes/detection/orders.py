@@ -20,7 +20,7 @@ from kschedx.changes.detection.runs import as_script_run, drain_in, rollouts_in
 from kschedx.changes.scenarios.failure import SimulatedFailure
 from kschedx.changes.scenarios.rollout.report import Search
 from kschedx.model.api.node import Node
-from kschedx.model.cluster.workloads.ownership import Owner, is_one_per_node
+from kschedx.model.cluster.workloads.ownership import Owner
 from kschedx.replay.simulate import chance
 from kschedx.replay.simulate.autoscaler import lazy_autoscaler_model, scale_up
 from kschedx.replay.simulate.effect import Effect, combine_across_orders
@@ -40,6 +40,7 @@ from kschedx.replay.simulate.sampling import is_too_large_to_repeat, may_vary, s
 from kschedx.replay.simulate.scenario import Scenario, Simulated
 from kschedx.replay.simulate.ties import (
     creates_pods_of_several_workloads,
+    creations_that_may_race,
     has_ties,
     shuffled_orders,
     waiting_pod_competes,
@@ -362,10 +363,7 @@ def _has_preemptions(world: World) -> bool:
 
 def _pods_with_rivals(world: World) -> Iterator[LivePod]:
     """Yield the new pods, as created, whose only place another new pod has taken or could take."""
-    new_pods: dict[str, LivePod] = {}
-    for event in world.events[world.events_at_start :]:
-        if event.code == "created" and not is_one_per_node(event.pod.pod):
-            new_pods[event.pod.key] = event.pod
+    new_pods = {event.pod.key: event.pod for event in creations_that_may_race(world)}
     remaining = filter(None, map(world.store.pods.get, new_pods))
     node_by_pod = {live.key: node for live in remaining if (node := world.cache.node(live.node))}
 

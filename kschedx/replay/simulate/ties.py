@@ -52,8 +52,30 @@ def has_ties(world: World) -> bool:
 
 def creates_pods_of_several_workloads(world: World) -> bool:
     """Return whether the change makes several workloads look for nodes. DaemonSets do not count."""
-    creations = (event for event in _events_of_change(world) if event.code == "created")
-    return len({event.workload for event in creations if not is_one_per_node(event.pod.pod)}) > 1
+    return len({event.workload for event in creations_that_may_race(world)}) > 1
+
+
+def creations_that_may_race(world: World) -> list[SimulationEvent]:
+    """Return the creations of the pods that may look for room at the same time as others.
+
+    A DaemonSet's pods are left out. So are those of a Job that runs alone and is over before
+    anything else happens, such as a pre-upgrade hook.
+    """
+    events = _events_of_change(world)
+    start = 0
+    running: set[str] = set()
+    for position, event in enumerate(events):
+        is_of_job = event.workload is not None and event.workload.kind == "Job"
+        if not is_of_job or event.workload != events[start].workload:
+            break
+        if event.code == "created":
+            running.add(event.pod.uid)
+        elif event.code == "gone":
+            running.discard(event.pod.uid)
+        if not running:
+            start = position + 1
+    creations = (event for event in events[start:] if event.code == "created")
+    return [event for event in creations if not is_one_per_node(event.pod.pod)]
 
 
 def waiting_pod_competes(world: World) -> bool:
