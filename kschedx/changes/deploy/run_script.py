@@ -159,6 +159,7 @@ class RunScript(Action):
 
     def carry_out(self, command: Command, request: Request, simulation: Simulation) -> CommandEnd:
         """Put the writes of a sent command into the simulation, and then do its wait or drain."""
+        simulation.world.end_round()
         writer = self._write(command, request, simulation)
         end = CommandEnd(command, request, tuple(writer.changed_workloads))
         match command:

@@ -8,7 +8,7 @@ runs. Runs take long in a large cluster, so this module also decides how many ar
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, Final
 
 from kschedx.base.record import replace
@@ -22,9 +22,7 @@ from kschedx.changes.scenarios.rollout.report import Search
 from kschedx.model.api.node import Node
 from kschedx.model.cluster.workloads.ownership import Owner
 from kschedx.replay.simulate import chance
-from kschedx.replay.simulate.autoscaler import lazy_autoscaler_model, scale_up
 from kschedx.replay.simulate.effect import Effect, combine_across_orders
-from kschedx.replay.simulate.live_pod import LivePod
 from kschedx.replay.simulate.orders import (
     MAX_RUNS,
     Choices,
@@ -33,14 +31,12 @@ from kschedx.replay.simulate.orders import (
     explore,
     work_share_for_cluster,
 )
-from kschedx.replay.simulate.other_pods import may_run_on
-from kschedx.replay.simulate.placing import find_fitting_node, find_node_with_alternatives
 from kschedx.replay.simulate.pod_limit import exceeds_any_cluster
+from kschedx.replay.simulate.rivals import may_lose_last_room, pods_compete
 from kschedx.replay.simulate.sampling import is_too_large_to_repeat, may_vary, sample_effects
 from kschedx.replay.simulate.scenario import Scenario, Simulated
 from kschedx.replay.simulate.ties import (
     creates_pods_of_several_workloads,
-    creations_that_may_race,
     has_ties,
     shuffled_orders,
     waiting_pod_competes,
@@ -88,7 +84,7 @@ def simulate_orders(
     result = ChangeResult(options, detect, runs, effects, rollouts, drain, search, is_one_of_many)
     is_left_pending = any(item.unplaced_count and item.after.min < item.before for item in effects)
     if explored.ran_out_of_work and result.worst_run.succeeds and not is_left_pending:
-        result = replace(result, untried_order_may_fail=_may_lose_last_room(result.world))
+        result = replace(result, untried_order_may_fail=may_lose_last_room(result.world))
     if samples and (worse := with_other_times(runs[0], effects)):
         worse_run, worse_effects = worse
         result = replace(
@@ -160,14 +156,14 @@ def _with_other_tie_orders(explored: Exploration[Simulated]) -> Exploration[Simu
         return replace(explored, ran_out_of_work=True)
     known_endings = set(map(_ending, explored.all_runs or [first]))
     is_out_of_work = extra_work_limit_in_allowance(1)
-    for choices in (Choices(tie_order=TieOrder.REVERSED), *shuffled_orders(first.world)):
+    for choices in (Choices(tie_order=TieOrder.REVERSED), *shuffled_orders()):
+        if choices.tie_order is TieOrder.SHUFFLED and is_out_of_work():
+            return replace(explored, ran_out_of_work=True)
         run = first.scenario.simulate(choices)
         if run.world.settled and _ending(run) not in known_endings:
             known_endings.add(_ending(run))
             explored = explored.with_run(run)
         elif choices.tie_order is TieOrder.REVERSED:
-            break
-        if is_out_of_work():
             break
     return explored
 
@@ -325,67 +321,3 @@ def _effects_over_orders(
     known_effects = [run.effects for run in runs if run.world.settled]
     sampled = sample_effects(known_effects, sample, first.result)
     return sampled.effects, sampled.is_one_of_many
-
-
-def pods_compete(world: World) -> bool:
-    """Return whether the order in which pods are scheduled may have mattered in a simulation.
-
-    That is so if a pod preempts, or if a new pod has taken or could take another's only place.
-    """
-    return _has_preemptions(world) or any(_pods_with_rivals(world))
-
-
-def _may_lose_last_room(world: World) -> bool:
-    """Return whether another order of events may leave a pod without a node for good.
-
-    This is narrower than `pods_compete`, which only decides whether more runs are worth their time.
-    """
-    if _has_preemptions(world) or waiting_pod_competes(world):
-        return True
-    if not creates_pods_of_several_workloads(world):
-        return False
-    model = lazy_autoscaler_model(world)
-    for live in _pods_with_rivals(world):
-        current = world.store.pods.get(live.key)
-        node = world.cache.node(current.node) if current else None
-        # Room to spare means that a rule keeps a further replica out, such as one pod per zone.
-        if node and node.has_room_for(live.view):
-            continue
-        answer = scale_up(world, live.pod, model)
-        if not (answer and answer.adds_node):
-            return True
-    return False
-
-
-def _has_preemptions(world: World) -> bool:
-    return any(event.code == "preempts" for event in world.events[world.events_at_start :])
-
-
-def _pods_with_rivals(world: World) -> Iterator[LivePod]:
-    """Yield the new pods, as created, whose only place another new pod has taken or could take."""
-    new_pods = {event.pod.key: event.pod for event in creations_that_may_race(world)}
-    remaining = filter(None, map(world.store.pods.get, new_pods))
-    node_by_pod = {live.key: node for live in remaining if (node := world.cache.node(live.node))}
-
-    def has_rival(live: LivePod) -> bool:
-        if live.key not in node_by_pod:
-            # The pod has no node, and another new pod may have taken its place.
-            return any(may_run_on(live.view, node) for node in node_by_pod.values())
-        its_node = node_by_pod[live.key]
-        # On a node that the autoscaler has added, the order matters only if the scale-up varies.
-        if its_node.name in world.scaled_up:
-            return world.scale_up_varies
-        others = (other for other in new_pods.values() if other is not live)
-        if not any(may_run_on(other.view, its_node) for other in others):
-            return False
-        # Another pod could have taken the node. That matters only if no node has room left.
-        # `find_node_with_alternatives` stops at the first node that fits, but not every scheduler
-        # supports it.
-        arguments = (live.view, world.cluster, world.scheduler)
-        return not (
-            find_node_with_alternatives(*arguments, others=0) or find_fitting_node(*arguments)
-        )
-
-    # The replicas of a controller are alike, so one is enough. Pods with an ordinal may differ.
-    examples = {live.owner if live.ordinal is None else key: live for key, live in new_pods.items()}
-    return filter(has_rival, examples.values())

@@ -93,7 +93,7 @@ def _contested_nodes(world: World) -> Iterator[str]:
             if not may_run_on(pod, node):
                 continue
             if not fullest.has_room_for(pod) or any(
-                _may_conflict(pod, other) for other in tested_pods
+                may_conflict(pod, other) for other in tested_pods
             ):
                 yield name
             fullest = fullest.with_pod(pod)
@@ -105,7 +105,7 @@ def may_run_on(pod: PodView, node: NodeView) -> bool:
     return not taints and RequiredNodeAffinity.of(pod.pod).matches(node)
 
 
-def _may_conflict(pod: PodView, other: PodView) -> bool:
+def may_conflict(pod: PodView, other: PodView) -> bool:
     """Return whether `pod` could keep `other` off a node by anything but its resource requests."""
     may_skew_spread = (
         pod.namespace == other.namespace and other.pod.spec.topology_spread_constraints

@@ -13,7 +13,6 @@ from typing import Final
 from kschedx.base.work import Units, charge_work
 from kschedx.model.cluster.views.node_view import NodeView
 from kschedx.model.cluster.workloads.ownership import Owner, is_one_per_node
-from kschedx.replay.simulate import chance
 from kschedx.replay.simulate.effect_reader import workload_of_event
 from kschedx.replay.simulate.events import SimulationEvent
 from kschedx.replay.simulate.orders import Choices, TieOrder, seed_of
@@ -29,11 +28,10 @@ A pod that stops frees room, and one that gets Ready lets its controller create 
 """
 
 
-def shuffled_orders(world: World) -> Iterator[Choices]:
-    """Yield orders of events in which chance decides each tie. A large cluster gets none."""
-    if len(world.initial.cluster.nodes) <= chance.MAX_NODES_FOR_SAMPLING:
-        for number in range(_SHUFFLED_ORDERS):
-            yield Choices(random_state=seed_of(number), tie_order=TieOrder.SHUFFLED)
+def shuffled_orders() -> Iterator[Choices]:
+    """Yield orders of events in which chance decides each tie."""
+    for number in range(_SHUFFLED_ORDERS):
+        yield Choices(random_state=seed_of(number), tie_order=TieOrder.SHUFFLED)
 
 
 def has_ties(world: World) -> bool:

@@ -163,6 +163,8 @@ class WorldState:
 
         An entry is (time of the change, number of events recorded before it).
         """
+        self.ends_of_rounds: list[tuple[int, ClusterView]] = []
+        """Pairs of the number of events so far and the cluster, from `end_round`."""
         self.last_failures: dict[str, SimulationEvent] = {}
         """The event of each pod's latest failed scheduling attempt."""
         self.cannot_start: dict[str, StartObstacle] = {}
@@ -284,6 +286,12 @@ class WorldState:
         self.events.append(
             SimulationEvent(self.now, code, live, node or live.node, workload, facts)
         )
+
+    def end_round(self) -> None:
+        """Remember the cluster before room may return, since the final state hides a shortage."""
+        start = self.ends_of_rounds[-1][0] if self.ends_of_rounds else self.events_at_start
+        if len(self.events) > start:
+            self.ends_of_rounds.append((len(self.events), self.cluster))
 
     def record_start_doubt(self, live: LivePod, why: str) -> None:
         """Note why a pod that starts in the simulation may never start in the real cluster.

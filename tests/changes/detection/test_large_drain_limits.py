@@ -14,7 +14,7 @@ TIGHT = "3"
 AMPLE = "16"
 
 
-def cluster(folder, room, *, empty_drained=10, empty_others=0):
+def cluster(folder, room, *, empty_drained=10, empty_others=0, second_api="full1"):
     old = {"pool": "old"}
     return ClusterFile(
         folder,
@@ -25,9 +25,9 @@ def cluster(folder, room, *, empty_drained=10, empty_others=0):
         node("free2", room),
         node("full1"),
         node("full2"),
-        pod("filler1", "1", on="full1"),
+        pod("filler1", "1" if second_api == "full1" else "4", on="full1"),
         pod("filler2", "1", on="full2"),
-        *deployment("api", "3", "n1", "full1"),
+        *deployment("api", "3", "n1", second_api),
         *deployment("web", "1", "n1", "full2"),
         *deployment("worker", "1", "n1", "full2", "full2"),
         *(budget(name, name, maxUnavailable=1) for name in ("api", "web", "worker")),
@@ -80,3 +80,66 @@ def test_a_long_drain_gets_more_orders_only_if_pods_compete(tmp_path, monkeypatc
     report = cluster(tmp_path, room).report(DRAIN)
 
     assert (report["search"]["runs"] > 1) == gets_more
+
+
+UPGRADE = "simulate-upgrade --no-fixes --nodes pool=old"
+DOUBT = "Not checked: pods compete"
+
+
+def upgraded_cluster(folder, room, others=55):
+    """The drain of n1 ends only if the first new pod of api gets a node. Later, n1 has room."""
+    return cluster(folder, room, empty_drained=0, empty_others=others, second_api="n1")
+
+
+@pytest.mark.parametrize("others", [0, 55])
+def test_a_shortage_in_the_middle_of_an_upgrade_gets_more_orders(tmp_path, others):
+    code, screen = upgraded_cluster(tmp_path, TIGHT, others).screen(UPGRADE)
+
+    assert code == 1
+    assert screen.startswith("Stuck: the upgrade of n1 may get stuck")
+
+
+@pytest.mark.usefixtures("no_work_for_orders")
+@pytest.mark.parametrize(("room", "verdict"), [(TIGHT, DOUBT), (AMPLE, "OK:")])
+def test_untried_orders_are_a_doubt_if_room_is_short_in_the_middle(tmp_path, room, verdict):
+    _, screen = upgraded_cluster(tmp_path, room).screen(UPGRADE)
+
+    assert screen.startswith(verdict)
+
+
+def test_a_later_command_does_not_hide_a_shortage(tmp_path):
+    script = "try --no-fixes 'kubectl drain n1; kubectl uncordon n1'"
+
+    code, _ = upgraded_cluster(tmp_path, TIGHT).screen(script)
+
+    assert code == 1
+
+
+def cluster_with_rules(folder, repelled):
+    """Both pods of n1 fit "both", and only web also fits "other". Room is ample everywhere."""
+    terms = [
+        {"topologyKey": "kubernetes.io/hostname", "labelSelector": {"matchLabels": {"app": app}}}
+        for app in ("api", repelled)
+    ]
+    rule = {"podAntiAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": terms}}
+    api = {"api": "yes"}
+    return ClusterFile(
+        folder,
+        node("n1", "8", labels={"pool": "old", **api}),
+        node("both", AMPLE, labels=api),
+        node("other", AMPLE),
+        node("home", "1", labels=api),
+        node("full", "1"),
+        *(node(f"empty{number}", "10m") for number in range(55)),
+        *deployment("api", "1", "n1", "home", affinity=rule, nodeSelector=api),
+        *deployment("web", "1", "n1", "full"),
+        *(budget(name, name, maxUnavailable=1) for name in ("api", "web")),
+    )
+
+
+@pytest.mark.usefixtures("no_work_for_orders")
+@pytest.mark.parametrize(("repelled", "is_ok"), [("web", False), ("nobody", True)])
+def test_a_rule_is_a_doubt_only_if_it_lets_a_rival_keep_a_pod_out(tmp_path, repelled, is_ok):
+    _, screen = cluster_with_rules(tmp_path, repelled).screen(DRAIN)
+
+    assert screen.startswith("OK:" if is_ok else DOUBT)

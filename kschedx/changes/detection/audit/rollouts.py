@@ -11,7 +11,7 @@ from typing import Final
 from kschedx.base.record import Record, replace
 from kschedx.changes.detection.audit.causes import origin_of_fault
 from kschedx.changes.detection.audit.scope import AuditScope
-from kschedx.changes.detection.orders import pods_compete, simulate_orders
+from kschedx.changes.detection.orders import simulate_orders
 from kschedx.changes.detection.result import AssessmentOptions, ChangeResult
 from kschedx.changes.detection.single_rollout import AssessedRollout, assess_alone
 from kschedx.changes.scenarios.rollout.capacity_proof import CapacityProof
@@ -29,6 +29,7 @@ from kschedx.model.api.workloads.workload import Scalable
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.cluster.workloads.scalers import workload_scaled_by
 from kschedx.replay.simulate.controllers.kinds import why_not_simulated
+from kschedx.replay.simulate.rivals import pods_compete
 from kschedx.replay.simulate.rollout import Rollout
 from kschedx.replay.simulate.unready_pods import Recovery
 

@@ -474,6 +474,7 @@ class _Drainer:
             self._advance_clock(NODE_DOWNTIME_SECONDS)
             if not is_drained and not replacement.replaces_by_force:
                 return
+            self.world.end_round()
             for name in batch:
                 self._bring_back(name, replacement)
             self._advance_clock(1)
