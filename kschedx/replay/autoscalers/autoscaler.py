@@ -50,6 +50,8 @@ class AddedNode(Record):
     """The time for which the autoscaler waits before it orders the node."""
     is_contested: bool = False
     """Whether chance may matter, because pods compete for a limited number of new nodes."""
+    untried_plan_may_fail: bool = False
+    """Whether the autoscaler has too many choices to replay, of which one may serve fewer pods."""
     unknown_group: str = ""
     """The name of a node group with unknown nodes that may be grown instead; usually empty."""
 

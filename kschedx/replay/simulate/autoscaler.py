@@ -362,6 +362,7 @@ class AutoscalerLoop:
         # There is one plan for each random choice that the real autoscaler could make.
         plans = world.cached_across_runs(AUTOSCALER, partial(self._compute_plans, pods))
         world.scale_up_varies |= any(added.is_contested for plan in plans for added in plan)
+        world.untried_scale_up_may_fail |= any(added.untried_plan_may_fail for added in plans[0])
         plans = _least_favourable_first(world, plans, waiting)
         plan_index = world.choose(len(plans)) if len(plans) > 1 else 0
         self._order_nodes(plans[plan_index], waiting, {pod.key for pod in pods})

@@ -144,6 +144,8 @@ class WorldState:
         """
         self.scale_up_varies = False
         """Whether pods have competed for an autoscaler's nodes, so that chance may matter."""
+        self.untried_scale_up_may_fail = False
+        """Whether a choice of the autoscaler that was not replayed may serve fewer of them."""
         self.failed_nodes: set[str] = set()
         """The names of the nodes that have failed during the simulation."""
         self.lost_zones: frozenset[str] = frozenset()

@@ -107,7 +107,7 @@ def _search_limit_doubts(change: ChangeResult) -> Iterator[Doubt]:
                 f"the databases can switch over if it begins with {join_few_names(untried)}"
             )
             yield Doubt(message, Uncertainty.NODE_ORDER.of(), is_about_outcome=False)
-    if change.untried_order_may_fail:
+    if change.untried_order_may_fail or change.world.untried_scale_up_may_fail:
         message = (
             "pods compete for room, and the change is too large to simulate in enough orders of "
             "events to rule out that one of them stays Pending"

@@ -114,7 +114,7 @@ class NodeGroupAnswers(Autoscaler):
         if self._is_cluster_unhealthy:
             return [()]  # one outcome, without any new node
         pod_sets = self._pods_to_help(map(self._cluster.view, pods))
-        runs = self._orchestrator(pod_sets).possible_scale_ups()
+        runs, are_all = self._orchestrator(pod_sets).possible_scale_ups()
         runs = sorted(runs, key=lambda run: len(run.packing.placed))
         # Room is scarce if some choices help fewer pods than others, or if a group gets full.
         is_room_scarce = len(runs[0].packing.placed) < len(runs[-1].packing.placed) or any(
@@ -131,10 +131,18 @@ class NodeGroupAnswers(Autoscaler):
         are_interchangeable = len(pod_sets) == 1 and pod_sets[0].has_node_local_rules
         pods_compete = len(self._cluster.waiting) > 1 and not are_interchangeable
         is_contested = len(runs) > 1 or (is_room_scarce and pods_compete)
-        return [list(self._added_nodes(run, pod_sets, is_contested=is_contested)) for run in runs]
+        # Which group grows first decides who is served only if the pods differ.
+        may_fare_worse = not are_all and is_room_scarce and len(pod_sets) > 1
+        return [
+            [
+                replace(node, is_contested=is_contested, untried_plan_may_fail=may_fare_worse)
+                for node in self._added_nodes(run, pod_sets)
+            ]
+            for run in runs
+        ]
 
     def _added_nodes(
-        self, run: AutoscalerRun, pod_sets: Sequence[EqualPods], *, is_contested: bool
+        self, run: AutoscalerRun, pod_sets: Sequence[EqualPods]
     ) -> Iterator[AddedNode]:
         """Yield the nodes that one run adds, each with the pods that it has put there."""
         pods_by_node: dict[str, list[Pod]] = {name: [] for name in run.packing.added_nodes}
@@ -150,7 +158,6 @@ class NodeGroupAnswers(Autoscaler):
                 template.copied_node.node,
                 tuple(pod.key for pod in pods),
                 delay_seconds=min(map(self._delay_left, pods), default=0),
-                is_contested=is_contested,
                 unknown_group=next(filter(None, map(self._unknown_group_for, pods)), ""),
             )
 

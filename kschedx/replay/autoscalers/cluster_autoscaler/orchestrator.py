@@ -14,7 +14,7 @@ for the pods that every one of its templates takes. Limits for the whole cluster
 """
 
 from collections import Counter, deque
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from functools import cache, cached_property
 from typing import Final
 
@@ -105,13 +105,13 @@ class Orchestrator:
         self._start = Packing(cluster, scheduler)
         self._suitable_pods = cache(self._find_suitable_pods)
 
-    def possible_scale_ups(self) -> list[AutoscalerRun]:
-        """Return the possible results of scaling up, before any new node joins the cluster."""
+    def possible_scale_ups(self) -> tuple[list[AutoscalerRun], bool]:
+        """Return the results of scaling up before any new node joins, and whether those are all."""
 
         def replay(choose: Choose) -> AutoscalerRun:
             return self._scale_up(self._with_upcoming_nodes(), choose)
 
-        return list(_for_each_choice(replay))
+        return _for_each_choice(replay)
 
     def possible_final_states(self, freed: frozenset[str]) -> list[AutoscalerRun]:
         """Return the possible final results, after the scheduler has filled the new nodes.
@@ -137,7 +137,8 @@ class Orchestrator:
                 if not run.grown_group_by_pod:
                     return AutoscalerRun(packing, triggered)
 
-        return list(_for_each_choice(replay))
+        runs, _ = _for_each_choice(replay)
+        return runs
 
     def _fill_new_nodes(
         self, run: AutoscalerRun, existing_nodes: dict[EqualPods, list[str]]
@@ -230,12 +231,13 @@ def _fits(replicas: EqualPods, node: str, packing: Packing) -> bool:
     return rules is not None and rules.fits(packing.node(node))
 
 
-def _for_each_choice[T](replay: Callable[[Choose], T]) -> Iterator[T]:
-    """Yield the results of `replay` for different sequences of choices, breadth first.
+def _for_each_choice[T](replay: Callable[[Choose], T]) -> tuple[list[T], bool]:
+    """Return the results of `replay` for different sequences of choices, and whether those are all.
 
     The first replay always picks option 0. Each option that a replay passes over is queued as the
     start of another sequence. The search ends after `_MAX_RUNS` replays, or at the work limit.
     """
+    results = []
     is_out_of_work = extra_work_limit(1 / 4)
     prefixes = deque[tuple[int, ...]]([()])
     for _ in range(_MAX_RUNS):
@@ -253,6 +255,7 @@ def _for_each_choice[T](replay: Callable[[Choose], T]) -> Iterator[T]:
                 choices.append(0)
             return choices[-1]
 
-        yield replay(choose)
+        results.append(replay(choose))
         if not prefixes or is_out_of_work():
-            return
+            break
+    return results, not prefixes
