@@ -16,7 +16,7 @@ import binascii
 import math
 from collections.abc import Iterable, Iterator
 from decimal import Decimal
-from functools import lru_cache
+from functools import cached_property, lru_cache
 from typing import Any, Final
 
 import yaml
@@ -194,16 +194,26 @@ class _Reader:
         self._places: dict[int, tuple[int, int]] = {}
 
     def documents(self) -> Iterator[YamlDocument]:
+        while self._read_document():
+            yield YamlDocument(self._root, self._line, self._places)
+            self._root = None
+            self._places = {}
+            self._anchors = {}
+
+    @cached_property
+    def _events(self) -> Iterator[yaml.Event]:
+        return iter(LOADER(self._text).get_event, None)
+
+    def _read_document(self) -> bool:
+        """Process the events of the next document. Return False if there is none."""
         try:
-            for event in iter(LOADER(self._text).get_event, None):
+            for event in self._events:
                 self.take(event)
                 if isinstance(event, yaml.DocumentEndEvent):
-                    yield YamlDocument(self._root, self._line, self._places)
-                    self._root = None
-                    self._places = {}
-                    self._anchors = {}
+                    return True
         except yaml.YAMLError as error:
             raise self.parser_error(error) from error
+        return False
 
     def take(self, event: yaml.Event) -> None:
         """Process the parser's next event."""
