@@ -56,15 +56,14 @@ def creates_pods_of_several_workloads(world: World) -> bool:
 def creations_that_may_race(world: World) -> list[SimulationEvent]:
     """Return the creations of the pods that may look for room at the same time as others.
 
-    A DaemonSet's pods are left out. So are those of a Job that runs alone and is over before
+    A DaemonSet's pods are left out. So are those of a workload that runs alone and is over before
     anything else happens, such as a pre-upgrade hook.
     """
     events = _events_of_change(world)
     start = 0
     running: set[str] = set()
     for position, event in enumerate(events):
-        is_of_job = event.workload is not None and event.workload.kind == "Job"
-        if not is_of_job or event.workload != events[start].workload:
+        if event.workload is None or event.workload != events[start].workload:
             break
         if event.code == "created":
             running.add(event.pod.uid)
