@@ -91,9 +91,7 @@ def what_if_statements(report: WhatIfReport) -> Iterator[BriefStatement]:
         card = replace(card, what_to_do=replace(card.what_to_do, fixes=fixes))
     yield from _risk_statements(report.assessment)
     yield from _card_statements(card, WhatIfOutcome.of(report.outcome), report.effects, "/rows")
-    # A script repeats the assumptions of its rollout and of its drain.
-    details = detail_statements(what_if_details(report))
-    yield from {(detail.code, detail.text): detail for detail in details}.values()
+    yield from detail_statements(what_if_details(report))
 
 
 def _case_statements(report: NodeCaseList) -> Iterator[BriefStatement]:

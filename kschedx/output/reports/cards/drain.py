@@ -50,8 +50,14 @@ def drain_card(report: DrainReport, *, details: bool = False) -> Card:
     )
 
 
-def drain_details(report: DrainReport, proof: str = "") -> Iterator[Section]:
-    """Yield the details of a drain, for the least favourable order of events.
+def drain_details(report: DrainReport) -> Iterator[Section]:
+    """Yield the course of a drain, and how it was found."""
+    yield from drain_course(report)
+    yield method_section(report.assumptions, report.search.message)
+
+
+def drain_course(report: DrainReport, proof: str = "") -> Iterator[Section]:
+    """Yield the events and the budgets of a drain, for the least favourable order of events.
 
     `proof` is the JSON Pointer to the report, which is empty at the top level.
     """
@@ -84,4 +90,3 @@ def drain_details(report: DrainReport, proof: str = "") -> Iterator[Section]:
     describe_omitted = "... {} more, all in -o json".format
     budgets = Table(rows, _MAX_ROWS, describe_omitted, columns=columns, numbers=columns[2:])
     yield section(budgets, name="Disruption budgets")
-    yield method_section(report.assumptions, report.search.message, proof)

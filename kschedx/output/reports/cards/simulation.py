@@ -23,12 +23,19 @@ def tone_of(assessment: Assessment) -> Tone:
     return _TONES.get(assessment.verdict, Tone.WRONG)
 
 
-def method_section(assumptions: Iterable[str], search: str = "", proof: str = "") -> Section:
+def method_section(
+    assumptions: Iterable[str], search: str = "", of_parts: Iterable[tuple[str, Iterable[str]]] = ()
+) -> Section:
     """Return the details on what a simulation assumes, and on the orders of events that it tried.
 
-    `proof` is the JSON Pointer to the simulation's report, which is empty at the top level.
+    `of_parts` has the JSON Pointer and the assumptions of each report inside this one, such as the
+    rollout of a script. What several of them assume is listed once.
     """
-    lines = [Line(text, "assumed", f"{proof}/assumptions", "Assumed") for text in assumptions]
+    proofs: dict[str, str] = {}
+    for part, texts in (("", assumptions), *of_parts):
+        for text in texts:
+            proofs.setdefault(text, f"{part}/assumptions")
+    lines = [Line(text, "assumed", proof, "Assumed") for text, proof in proofs.items()]
     if search:
-        lines.append(Line(search, "simulated", f"{proof}/search", "Simulated"))
+        lines.append(Line(search, "simulated", "/search", "Simulated"))
     return section(Paragraphs(lines), name="How this was found")

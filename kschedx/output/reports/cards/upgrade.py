@@ -100,7 +100,13 @@ def _describe_duration(report: RolloutReport) -> Iterator[str]:
         yield f"In the simulation, it takes {format_duration(report.worst.seconds)}."
 
 
-def rollout_details(report: RolloutReport, proof: str = "") -> Iterator[Section]:
+def rollout_details(report: RolloutReport) -> Iterator[Section]:
+    """Yield the course of a rollout, and how it was found."""
+    yield from rollout_course(report)
+    yield method_section(report.assumptions, report.search_summary)
+
+
+def rollout_course(report: RolloutReport, proof: str = "") -> Iterator[Section]:
     """Yield the timelines of a rollout, and the changes that were tried and do not help.
 
     `proof` is the JSON Pointer to the report, which is empty at the top level.
@@ -114,8 +120,7 @@ def rollout_details(report: RolloutReport, proof: str = "") -> Iterator[Section]
         events = report.differing_events(report.best)
         timeline = Timeline(report.best, events, _MAX_EVENTS, format_time)
         yield section(timeline, heading=report.best_case_heading)
-    if not proof:  # a script numbers its fixes in its own way
-        yield from _timelines_with_fixes(report)
+    yield from _timelines_with_fixes(report)
     if report.policies:
         yield _policy_section(report.policies)
     failed_edits = [
@@ -123,14 +128,13 @@ def rollout_details(report: RolloutReport, proof: str = "") -> Iterator[Section]
         for index, edit in enumerate(report.failed_edits)
     ]
     yield section(Bullets(failed_edits), heading="What would not help (each simulated)")
-    yield method_section(report.assumptions, report.search_summary, proof)
 
 
 def _timelines_with_fixes(report: RolloutReport) -> Iterator[Section]:
     """Yield how each fix changes the course of the rollout. Fixes that agree share a section."""
     numbers_by_events: dict[tuple[TimelineEntry, ...], list[int]] = {}
     for number, run in enumerate(report.with_fixes, start=1):
-        if run.timeline != report.worst.timeline:
+        if run.timeline and run.timeline != report.worst.timeline:
             numbers_by_events.setdefault(run.timeline, []).append(number)
     for numbers in numbers_by_events.values():
         run = report.with_fixes[numbers[0] - 1]

@@ -10,10 +10,10 @@ from collections.abc import Iterator
 from kschedx.advice.fixes import Fixes
 from kschedx.base.record import replace
 from kschedx.output.reports.cards.card import Card, Section, WhatToDo, bullets, section
-from kschedx.output.reports.cards.drain import drain_card, drain_details
+from kschedx.output.reports.cards.drain import drain_card, drain_course
 from kschedx.output.reports.cards.fragile import fragile_entries
 from kschedx.output.reports.cards.simulation import method_section, tone_of
-from kschedx.output.reports.cards.upgrade import rollout_card, rollout_details, without_failed_edits
+from kschedx.output.reports.cards.upgrade import rollout_card, rollout_course, without_failed_edits
 from kschedx.output.reports.what_if import NodeCaseList, ScriptReport, WhatIfReport
 from kschedx.rows.effects import effect_table
 
@@ -62,10 +62,14 @@ def _with_timeline(card: Card, report: ScriptReport, *, details: bool) -> Card:
 
 def what_if_details(report: WhatIfReport) -> Iterator[Section]:
     """Yield the outcome of each command of a script, its rollout and drain, and the assumptions."""
+    of_parts = []
     if isinstance(report, ScriptReport):
         yield section(bullets(command.message for command in report.commands), heading="Commands")
         if report.rollout is not None:
-            yield from rollout_details(report.rollout, "/rollout")
+            yield from rollout_course(report.rollout, "/rollout")
+            of_parts.append(("/rollout", report.rollout.assumptions))
         if report.drain is not None:
-            yield from drain_details(report.drain, "/drain")
-    yield method_section(report.assumptions, report.search.message if report.search else "")
+            yield from drain_course(report.drain, "/drain")
+            of_parts.append(("/drain", report.drain.assumptions))
+    search = report.search.message if report.search else ""
+    yield method_section(report.assumptions, search, of_parts)
