@@ -72,7 +72,7 @@ from kschedx.replay.simulate.rollout import Rollout
 from kschedx.replay.simulate.unready_pods import Recovery
 from kschedx.rows.row import Label, Row, in_label_order
 
-NO_NEW_PODS = "no other pods are created during the rollout"
+NO_NEW_PODS = "nothing else is deployed or scaled up during the rollout"
 """The assumption that the report states if no competing new pods were simulated."""
 
 

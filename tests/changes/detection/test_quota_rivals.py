@@ -156,3 +156,13 @@ def test_a_new_workload_may_lose_the_room_that_its_change_makes(
 
     assert code == 1
     assert words in flat(screen)
+
+
+@pytest.mark.parametrize("has_rival", [True, False])
+def test_the_assumptions_do_not_deny_the_pod_of_a_rival(tmp_path, has_rival):
+    full = cluster(tmp_path, *(short_of_pods() if has_rival else ()))
+
+    assumptions = full.report(SCALE_DOWN)["rollout"]["assumptions"]
+
+    (on_new_pods,) = (text for text in assumptions if "needs the freed room" in text)
+    assert on_new_pods.endswith("except those that wait for quota") == has_rival

@@ -173,6 +173,7 @@ def search_blocking_pod(
         complete,
         MAX_SIMULATED_CASES,
         leaves_doubt=may_block_untried or found.is_out_of_work,
+        has_quota_rivals=bool(simulated.world.resting.woken - {simulated.owner}),
     )
     return search, None, simulated
 

@@ -325,12 +325,15 @@ class ArrivalSearch(Record):
     """Maximum number of new pods that are simulated."""
     leaves_doubt: bool = False
     """Whether the search has left out cases in which a new pod may take the needed room."""
+    has_quota_rivals: bool = False
+    """Whether other workloads wait for quota that the rollout frees. Their pods are simulated."""
 
     @property
     def message(self) -> str:
         """A sentence that says which new pods were taken into account."""
         if not self.workloads:
-            return "no other workload would create a pod that needs the freed room"
+            text = "no other workload would create a pod that needs the freed room"
+            return f"{text}, except those that wait for quota" if self.has_quota_rivals else text
         text = f"new pods of {format_count(self.workloads, 'workload')} would need the freed room"
         if self.complete and not self.runs:
             return f"{text}, but none could stop the rollout"
