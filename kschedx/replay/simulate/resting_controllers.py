@@ -112,6 +112,11 @@ class RestingControllers:
             self._retried.discard(owner)
             self._awake.add(owner)
 
+    def is_anyone_refused(self, namespace: str) -> bool:
+        """Return whether a controller of the namespace still rests, or its pod was refused."""
+        blocked = (owner.namespace for owner in self._world.blocked.reasons)
+        return namespace in blocked or bool(self._resting(namespace))
+
     def _race(self, race: Race, owner: Owner) -> None:
         """Let a controller try again before anyone else, or else after the longest pause."""
         world = self._world

@@ -166,3 +166,48 @@ def test_the_assumptions_do_not_deny_the_pod_of_a_rival(tmp_path, has_rival):
 
     (on_new_pods,) = (text for text in assumptions if "needs the freed room" in text)
     assert on_new_pods.endswith("except those that wait for quota") == has_rival
+
+
+def check_with_batch(folder, full, *items):
+    """Return the screen of a check of these manifests and the unchanged one of `batch`."""
+    file = manifests(folder, short_of_pods()[0], *items)
+    return flat(ask(*full.arguments(f"check --details {file}")).out)
+
+
+@pytest.mark.parametrize(
+    "gives_room",
+    [
+        quota("4"),
+        deployment("web", "1", "n1", "n1", workload_spec=NO_SURGE)[0],
+        deployment("web", "500m", "n0", "n1", "n1", workload_spec=NO_SURGE)[0],
+    ],
+    ids=["a raised quota", "a scale-down", "a lower request"],
+)
+def test_check_sees_that_a_waiting_workload_recovers(tmp_path, gives_room):
+    screen = check_with_batch(tmp_path, cluster(tmp_path, *short_of_pods()), gives_room)
+
+    assert "already failing" not in screen
+    assert "still refuses" not in screen
+
+
+def test_check_sees_that_pruning_frees_the_quota(tmp_path):
+    full = cluster(tmp_path, *short_of_pods())
+    (tmp_path / "base").mkdir()
+    base = manifests(tmp_path / "base", short_of_pods()[0], WEB[0])
+    file = manifests(tmp_path, short_of_pods()[0])
+
+    screen = flat(ask(*full.arguments(f"check --details {file} --base {base} --prune")).out)
+
+    assert "Deployment default/web would be deleted" in screen
+    assert "already failing" not in screen
+    assert "still refuses" not in screen
+
+
+@pytest.mark.parametrize("rival", ["a", "z"])
+def test_check_promises_no_recovery_if_a_rival_may_take_the_share(tmp_path, rival):
+    full = cluster(tmp_path, *short_of_pods(), *short_of_pods(rival))
+    scaled_down = deployment("web", "1", "n1", "n1", workload_spec=NO_SURGE)[0]
+
+    assert "refuses the pods of Deployment default/batch" in check_with_batch(
+        tmp_path, full, scaled_down
+    )

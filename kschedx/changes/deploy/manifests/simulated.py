@@ -49,6 +49,7 @@ from kschedx.model.api.workloads.job import CronJob
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.api.workloads.workload import Workload, runs_to_completion
 from kschedx.model.cluster.admission.pod_creation import CreationRefusal, creation_refusals
+from kschedx.model.cluster.admission.quotas import QuotaRefusal
 from kschedx.model.cluster.mutations.new_pod import admit_pod, next_pod_of
 from kschedx.model.cluster.scheduling.placement import HOSTNAME, ZONE
 from kschedx.model.cluster.startup.start_obstacles import StartObstacle
@@ -237,6 +238,22 @@ class SimulatedApply(Record, dict=True):
     def pods(self, target: Target) -> list[LivePod]:
         """Return the pods that a target has at the end of the simulation."""
         return target.pods_in(self.world)
+
+    def lasting_refusals(self, target: Target) -> Sequence[CreationRefusal]:
+        """Return why a target's pods are refused, except for a quota that the change relieves."""
+        refusals = self.scenario.refusals_by_workload.get(target.shown_name, ())
+        others = [refusal for refusal in refusals if not isinstance(refusal, QuotaRefusal)]
+        if target.difference != SAME or len(others) == len(refusals):
+            return refusals
+        recovers = self._gets_freed_quota(target) or self.with_rollouts._gets_freed_quota(target)
+        return others if recovers else refusals
+
+    def _gets_freed_quota(self, target: Target) -> bool:
+        """Return whether a workload that waits for quota gets all its pods, whoever comes first."""
+        resting = self.world.resting
+        # This is only one order of events. In another, whoever is still refused may win.
+        is_enough_for_all = not resting.is_anyone_refused(target.owner.namespace)
+        return target.owner in resting.woken and is_enough_for_all and self.all_run([target])
 
     def refused_pods(self, target: Target, refusal: CreationRefusal | None) -> Iterator[str]:
         """Yield the names of the target's pods that the API server rejects with `refusal`.

@@ -58,7 +58,7 @@ class NewPodAnalysis(Record, dict=True):
                 applied.for_new_pods,
                 applied.before,
                 rollouts.get(name),
-                refusals=applied.scenario.refusals_by_workload.get(name, ()),
+                refusals=applied.lasting_refusals(target),
                 possible_refusal=applied.scenario.possible_refusals.get(name),
                 has_invalid_template=name in invalid and target.rollable is not None,
                 template_obstacles=applied.start_obstacles.get(name, ()),
