@@ -1,6 +1,6 @@
 """Raises the doubts of an audit: what was not read may have a fault, or be the cause of one."""
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from typing import Final
 
 from kschedx.base.words import join_all
@@ -76,15 +76,30 @@ def doubts_about_input(cluster: Snapshot, scope: AuditScope) -> Iterator[Doubt]:
         origin = RiskOrigin(subject, headline, why, (SAVE_ALL_PODS,), about=f"{ABOUT_UNREAD}Pod")
         yield Doubt.of(origin, DoubtCode.NOT_READ, is_about_outcome=False)
     if unread:
-        kinds = join_all([shown_kind(kind) for kind in unread])
         origin = RiskOrigin(
             subject,
             "some faults cannot be seen",
-            f"{kinds} objects were not read",
+            _describe_unread(unread, cluster),
             how_to_save_rows(cluster, *unread),
             about=ABOUT_UNREAD + ",".join(unread),
         )
         yield Doubt.of(origin, DoubtCode.NOT_READ, is_about_outcome=False)
+
+
+def _describe_unread(unread: Sequence[str], cluster: Snapshot) -> str:
+    """Return a clause on the kinds whose objects were not read, or not all of them."""
+    accounts = ServiceAccount.kind_name
+    in_part = accounts in unread and cluster.all(ServiceAccount) and not _lists_accounts(cluster)
+    kinds = [shown_kind(kind) for kind in unread if not (in_part and kind == accounts)]
+    clauses = [f"{join_all(kinds)} objects were not read"] if kinds else []
+    if in_part:
+        clauses.append("no ServiceAccount of the input has a uid, so the cluster may have others")
+    return "; ".join(clauses)
+
+
+def _lists_accounts(cluster: Snapshot) -> bool:
+    """Return whether the input has ServiceAccounts from a cluster, and not only manifests."""
+    return any(account.metadata.uid for account in cluster.all(ServiceAccount).values())
 
 
 def _is_known_namespace(name: str, cluster: Snapshot) -> bool:
@@ -97,7 +112,7 @@ def _is_namespaced(kind: str) -> bool:
 
 
 def _was_read(kind: type[Object], cluster: Snapshot, namespace: str | None) -> bool:
-    if kind is ServiceAccount and not any(each.metadata.uid for each in cluster.all(kind).values()):
+    if kind is ServiceAccount and not _lists_accounts(cluster):
         return False  # each namespace has one, so even a file that claims to be complete lacks them
     if kind.kind_name in cluster.unrequested_kinds:  # it counts only where it was listed on demand
         return namespace is not None and cluster.was_read(kind, namespace)
