@@ -10,6 +10,7 @@ from tests.replay.simulate.clusters import deployment, node, spec, stateful_set
 from tests.screens import flat
 
 NO_SURGE = {"strategy": {"rollingUpdate": {"maxSurge": 0, "maxUnavailable": 1}}}
+RECREATE = {"strategy": {"type": "Recreate"}}
 WEB = deployment("web", "1", "n0", "n1", "n1", workload_spec=NO_SURGE)
 DELETE_POD = "try --no-fixes kubectl delete pod web-old-0"
 SCALE_DOWN = "try --no-fixes kubectl scale deployment/web --replicas=2"
@@ -179,7 +180,7 @@ def check_with_batch(folder, full, *items):
     [
         quota("4"),
         deployment("web", "1", "n1", "n1", workload_spec=NO_SURGE)[0],
-        deployment("web", "500m", "n0", "n1", "n1", workload_spec=NO_SURGE)[0],
+        deployment("web", "500m", "n0", "n1", "n1", workload_spec=RECREATE)[0],
     ],
     ids=["a raised quota", "a scale-down", "a lower request"],
 )
