@@ -6,6 +6,7 @@ import re
 import pytest
 
 from kschedx.changes.deploy.operated.changes import MAX_STAGES
+from tests.changes.detection.failing_clusters import ClusterFile
 from tests.findings.resources import NODES, TAINTED, TOLERATIONS, cpu
 from tests.replay.simulate.clusters import pod
 from tests.replay.simulate.operators import owned, resource
@@ -356,3 +357,17 @@ def test_base_knows_a_generated_name_after_another_object_is_added(found):
     other = resource(ARGO, "Workflow", "z", entrypoint="a", templates=[step("a")])
 
     assert found(NODES, [other, generated("etl-")], base=[generated("etl-")]) == []
+
+
+@pytest.mark.parametrize(
+    ("template", "has_pods"), [({"name": "a", "suspend": {}}, False), (step("a"), True)]
+)
+def test_try_promises_pods_only_for_a_workflow_that_has_some(tmp_path, template, has_pods):
+    file = tmp_path / "workflow.json"
+    file.write_text(json.dumps(workflow(template)))
+
+    code, screen = ClusterFile(tmp_path, *NODES).screen(f"try kubectl apply -f {file}")
+
+    assert code == 0
+    assert ("would run" in screen) is has_pods
+    assert ("would start no pod" in screen) is not has_pods

@@ -256,10 +256,8 @@ def _prediction(result: ChangeResult, run: SimulatedScript) -> str:
     # No workload gains or loses a pod while the script runs.
     if result.without_room_anyway:  # These CronJobs had no room before the change either.
         return f"{subject} would stop or start no pod, and make no later run worse"
-    if (
-        run.deferred_writes
-    ):  # These objects, such as CronJobs, get their pods only after the script.
-        return f"the pods of {join_few_names(list(map(str, run.deferred_writes)))} would run"
+    if run.deferred_writes:
+        return _prediction_for_deferred(result, run, subject)
     if any(end.has_changed_cluster for end in run.command_ends):
         return "no pod stops or starts, and the running pods could be replaced as before"
     # `no_effect_reason` says why a command changes nothing, and is empty for most commands. A
@@ -270,6 +268,13 @@ def _prediction(result: ChangeResult, run: SimulatedScript) -> str:
     if reason and not other_reasons:
         return f"{subject} would stop or start no pod, as {reason}"
     return f"{subject} would stop or start no pod"
+
+
+def _prediction_for_deferred(result: ChangeResult, run: SimulatedScript, subject: str) -> str:
+    """Return the opening words for objects, such as CronJobs, that get pods only after a script."""
+    if with_pods := [str(name) for name in run.deferred_writes if name not in result.without_pods]:
+        return f"the pods of {join_few_names(with_pods)} would run"
+    return f"{subject} would start no pod for {join_few_names(list(map(str, run.deferred_writes)))}"
 
 
 def _only_recovers(result: ChangeResult, broken: Sequence[BrokenWorkload]) -> bool:

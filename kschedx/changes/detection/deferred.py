@@ -78,6 +78,11 @@ def with_deferred_objects(result: ChangeResult, script: SimulatedScript) -> Chan
         rolled_out_later=[target.owner for target in rolled_out],
         notes=notes,
         without_room_anyway=without_room,
+        without_pods=[
+            change.shown_name
+            for change in plan.resource_changes
+            if not (change.target or change.stages or change.why_unchecked)
+        ],
     )
 
 

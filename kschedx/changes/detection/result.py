@@ -165,6 +165,8 @@ class ChangeResult(Record, dict=True):
     notes: Sequence[str] = ()
     without_room_anyway: Collection[ObjectName] = ()
     """The written CronJobs whose next run has no room, which is not the fault of the change."""
+    without_pods: Collection[ObjectName] = ()
+    """The written custom resources that ask for no pod, such as a Workflow that only pauses."""
     knows_earlier_state: bool = True
     """False if `check` has neither a cluster nor a base, so that every object seems new."""
     has_unread_input: bool = False
