@@ -19,6 +19,7 @@ from kschedx.changes.deploy.manifests.simulated import ManifestApply
 from kschedx.changes.verdicts.risk import RiskTopic
 from kschedx.findings.findings import Finding
 from kschedx.findings.finished_jobs import is_soon_deleted
+from kschedx.input.files.earlier_hooks import manifests_of_hook
 from kschedx.input.files.manifests import Manifests
 from kschedx.model.api.core import Namespace
 from kschedx.model.api.horizontal_autoscaler import HorizontalPodAutoscaler
@@ -83,8 +84,9 @@ def assumed_cluster(change: ManifestChange, nodes: int) -> Snapshot:
 
 
 def _versions_of(change: ManifestChange) -> list[Manifests]:
-    """Return the new manifests, followed by the base if there is one."""
-    return [manifests for manifests in (change.manifests, change.base) if manifests is not None]
+    """Return the new manifests, the base if there is one, and the hooks that are checked apart."""
+    versions = [manifests for manifests in (change.manifests, change.base) if manifests is not None]
+    return [*versions, *map(manifests_of_hook, change.manifests.earlier_hooks)]
 
 
 def smaller_assumed_clusters(

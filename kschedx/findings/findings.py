@@ -130,6 +130,8 @@ class Finding(RiskOrigin, FindingMixin, kw_only=True):
     """A lower severity to use instead of the rule's, unless the settings give one; else None."""
     is_new: bool = True
     """False if the cause existed before the change, and is reported because it affects it."""
+    later_namesakes: int = 0
+    """The number of manifests with the object's name that follow the one which is meant."""
 
     @property
     def notes(self) -> tuple[str, ...]:

@@ -29,6 +29,7 @@ from kschedx.answers.question.needed_configs import (
 )
 from kschedx.answers.question.needed_links import plan_with_link_ends
 from kschedx.answers.question.setup import Setup, control_plane_of
+from kschedx.base.record import replace
 from kschedx.base.words import join_names
 from kschedx.changes.deploy.manifests.plan import ManifestChange
 from kschedx.changes.deploy.manifests.planning import notes_on_unseen_deletions
@@ -56,6 +57,8 @@ from kschedx.findings.fields import with_fields
 from kschedx.findings.findings import Finding, worse_than
 from kschedx.findings.rules import NOT_CHECKED, RULE_OF_TOPIC, is_error, outcome_of
 from kschedx.findings.settings import CheckSettings
+from kschedx.input.files.earlier_hooks import with_earlier_hook, with_same_hook_as
+from kschedx.input.files.hooks import EarlierHook
 from kschedx.input.files.manifests import Manifests
 from kschedx.model.api.node import Node
 from kschedx.model.api.optional import QUEUE_LABEL
@@ -86,6 +89,27 @@ def check_cluster(  # noqa: PLR0913
     configuration cannot be read.
     """
     settings = settings or CheckSettings()
+    check_apply = partial(_check_apply, snapshot, setup, settings, accepted, with_fixes=with_fixes)
+    result = check_apply(change)
+    for hook in change.manifests.earlier_hooks:
+        manifests = with_earlier_hook(change.manifests, hook)
+        base = with_same_hook_as(change.base, hook) if change.base else None
+        part = check_apply(replace(change, manifests=manifests, base=base), only=hook)
+        result = result.with_part(part)
+    return result
+
+
+def _check_apply(  # noqa: PLR0913
+    snapshot: Snapshot,
+    setup: Setup,
+    settings: CheckSettings,
+    accepted: Sequence[Finding],
+    change: ManifestChange,
+    *,
+    with_fixes: bool,
+    only: EarlierHook | None = None,
+) -> CheckResult:
+    """Check manifests with one object of each name. With `only`, report just on that hook."""
     assumed_cluster_notes = (describe_assumed_cluster(snapshot),) if snapshot.is_invented else ()
     find_in = partial(
         _collect_findings, change=change, setup=setup, settings=settings, with_fixes=with_fixes
@@ -104,6 +128,9 @@ def check_cluster(  # noqa: PLR0913
             more_new, more_in_base, _ = find_in(cluster)
             new += (f for f in more_new if f.object in workloads and f.key not in seen_keys)
             in_base += (f for f in more_in_base if f.object in workloads and f.key not in seen_keys)
+    if only is not None:
+        new = _findings_about(only, new)
+        in_base = _findings_about(only, in_base)
 
     plan = applied.plan
     manifests = plan.manifests
@@ -155,6 +182,15 @@ def check_cluster(  # noqa: PLR0913
     notes = CheckNotes(all_notes, limits, manifests.skipped_notes, additions)
     findings = tuple(sorted(reported, key=lambda finding: finding.sort_key))
     return CheckResult(findings, accepted_count, apply, notes, accepted_doubts=accepted_doubts)
+
+
+def _findings_about(hook: EarlierHook, findings: Sequence[Finding]) -> list[Finding]:
+    """Return the findings about a hook, marked so that they lead to its own manifest."""
+    return [
+        replace(finding, later_namesakes=hook.later_namesakes)
+        for finding in findings
+        if finding.object == ObjectName(*hook.key) and not finding.is_about_unchecked_input
+    ]
 
 
 def _list_checked_objects(

@@ -113,6 +113,18 @@ class CheckResult(Record):
     accepted_doubts: tuple[Doubt, ...] = ()
     """What the accepted findings say was not checked. To accept that does not check it."""
 
+    def with_part(self, part: CheckResult) -> CheckResult:
+        """Return this result together with that for an object which was checked apart."""
+        findings = sorted((*self.findings, *part.findings), key=lambda finding: finding.sort_key)
+        apply = CheckedApply.across([self.apply, part.apply])
+        return replace(
+            self,
+            findings=tuple(findings),
+            accepted=self.accepted + part.accepted,
+            apply=replace(apply, checked=distinct([apply.checked])),
+            accepted_doubts=(*self.accepted_doubts, *part.accepted_doubts),
+        )
+
     def with_all_accepted(self) -> CheckResult:
         return replace(
             self,

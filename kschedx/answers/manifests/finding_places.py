@@ -66,13 +66,15 @@ class FindingPlaces:
     def locate(self, finding: Finding, cluster: ClusterBuilds) -> Finding:
         """Return the finding with its field and its fixes pointing at source lines."""
         field = finding.field
-        if field and (subject := find_rendered_object(cluster, Name(*field.object))):
+        if field and (subject := _object_meant_by(finding, Name(*field.object), cluster)):
             field = self._locate_field(field, subject)
         # Clusters that share a source file each have a finding with this rule and place.
         cluster_count = sum(
             (other.rule, other.place) == (finding.rule, finding.place) for other in self._findings
         )
-        fixes = tuple(self._locate_fix(fix, cluster, cluster_count) for fix in finding.fixes)
+        fixes = tuple(
+            self._locate_fix(fix, finding, cluster, cluster_count) for fix in finding.fixes
+        )
         return replace(finding, field=field, fixes=fixes)
 
     def _search_place(self, subject: RenderedObject, address: Address) -> FilePlace | None:
@@ -160,7 +162,9 @@ class FindingPlaces:
             line=place.line,
         )
 
-    def _locate_fix(self, fix: Fix, cluster: ClusterBuilds, cluster_count: int) -> Fix:
+    def _locate_fix(
+        self, fix: Fix, finding: Finding, cluster: ClusterBuilds, cluster_count: int
+    ) -> Fix:
         """Return the fix with a note on the source lines to change, such as "change a.yaml:12".
 
         That note replaces the one that only names the deploy tool. The fix is returned unchanged
@@ -168,7 +172,7 @@ class FindingPlaces:
         """
         if not any(row.label is Label.IN_GIT and row.lines for row in fix.notes):
             return fix  # The fix shows no diff, whose `lines` could be located.
-        wish = replace(wish_of(fix, cluster, self._findings), cluster_count=cluster_count)
+        wish = replace(wish_of(fix, finding, cluster, self._findings), cluster_count=cluster_count)
         if not wish.patches or any(_is_as_written(subject) for subject, _ in wish.patches):
             return fix
         self._searches += 1
@@ -268,20 +272,22 @@ def _is_as_written(subject: RenderedObject) -> bool:
     return isinstance(build, PlainFiles) and build.is_as_written
 
 
-def wish_of(fix: Fix, cluster: ClusterBuilds, findings: Sequence[Finding]) -> WantedChanges:
-    """Return the patches that a fix applies to the repository's rendered objects.
+def wish_of(
+    fix: Fix, finding: Finding, cluster: ClusterBuilds, findings: Sequence[Finding]
+) -> WantedChanges:
+    """Return the patches that a fix of `finding` applies to the repository's rendered objects.
 
     The objects for which `findings` suggest the same patch become the wish's `companions`. An edit
     may change those too, as when two workloads read one key of a chart's values.
     """
     patches: dict[Name, tuple[RenderedObject, Sequence[Operation]]] = {}
     for step in fix.steps:
-        if subject := object_patched_by(step, cluster):
+        if subject := object_patched_by(step, finding, cluster):
             _, earlier = patches.get(subject.item.name, (subject, ()))
             patches[subject.item.name] = subject, (*earlier, *_patch_of(step))
 
     patches_of_fix = [_patch_of(step) for step in fix.steps]
-    all_fixes = (other for finding in findings for other in finding.fixes)
+    all_fixes = (other for reported in findings for other in reported.fixes)
     all_steps = (step for other in all_fixes for step in other.steps)
     targets = (step.target for step in all_steps if _patch_of(step) in patches_of_fix)
     # A target's kind may end in its API group, after a dot.
@@ -301,7 +307,7 @@ def wish_of_first_fix(
     if (
         finding.corrected_values
         and field
-        and (subject := find_rendered_object(cluster, Name(*field.object)))
+        and (subject := _object_meant_by(finding, Name(*field.object), cluster))
     ):
         parent = pointer_to(field.path_segments[:-1])
         operations: list[Operation] = []
@@ -316,18 +322,27 @@ def wish_of_first_fix(
             if other.corrected_values == finding.corrected_values
         )
         return WantedChanges([(subject, operations)], companions=companions)
-    is_only_patches = fix.steps and all(object_patched_by(step, cluster) for step in fix.steps)
-    return wish_of(fix, cluster, findings) if is_only_patches else None
+    is_only_patches = fix.steps and all(
+        object_patched_by(step, finding, cluster) for step in fix.steps
+    )
+    return wish_of(fix, finding, cluster, findings) if is_only_patches else None
 
 
-def object_patched_by(step: Step, cluster: ClusterBuilds) -> RenderedObject | None:
+def object_patched_by(
+    step: Step, finding: Finding, cluster: ClusterBuilds
+) -> RenderedObject | None:
     """Return the object of the repository that a step patches; None if it does something else."""
     target = step.target
     if not (target and _patch_of(step)):
         return None
-    return find_rendered_object(
-        cluster, Name(target.kind.partition(".")[0], target.namespace, target.name)
-    )
+    name = Name(target.kind.partition(".")[0], target.namespace, target.name)
+    return _object_meant_by(finding, name, cluster)
+
+
+def _object_meant_by(finding: Finding, name: Name, cluster: ClusterBuilds) -> RenderedObject | None:
+    """Return the rendered object that a finding means by a name; None if there is none."""
+    is_own_object = name == finding.object.as_tuple
+    return find_rendered_object(cluster, name, finding.later_namesakes if is_own_object else 0)
 
 
 def _patch_of(step: Step) -> Sequence[Operation]:

@@ -18,6 +18,7 @@ from typing import Final
 
 from kschedx.base.record import Record
 from kschedx.input.files.manifest import ManifestKey
+from kschedx.input.files.sources import Document
 from kschedx.model.api.meta import Object
 from kschedx.model.api.numbers import parse_integer
 from kschedx.model.api.pod import Pod
@@ -121,6 +122,31 @@ class Hook(Record):
             return True
         # It is not known whether the last deploy was an install or an upgrade.
         return True if events & _INSTALL_EVENTS and events & _UPGRADE_EVENTS else None
+
+
+class EarlierHook(Record):
+    """A hook Job or pod that Helm runs, although a later manifest of its chart has its name."""
+
+    key: ManifestKey
+    later_namesakes: int
+    """The number of manifests with this name that follow it in the chart's output."""
+    document: Document
+    """The rendered manifest."""
+
+
+def never_meet(hooks: Sequence[Object], key: ManifestKey) -> bool:
+    """Return whether Helm deletes each of several hooks named `key` before it creates the next."""
+    rules = HookRules()
+    if not all(map(rules.trigger_events, hooks)):
+        return False
+    runs = [rules.hook(key, item, event) for item in hooks for event in rules.trigger_events(item)]
+    if not all(run.is_awaited and run.is_run_by_helm for run in runs):
+        return False
+    # Helm deletes a hook that has succeeded only at the end of its event.
+    are_events_distinct = len({run.event for run in runs}) == len(runs)
+    if are_events_distinct and all(run.is_deleted_on_success for run in runs):
+        return True
+    return all(run.is_deleted_first for run in runs)
 
 
 def run_has_succeeded(stored: Object | None) -> bool | None:

@@ -23,7 +23,7 @@ from kschedx.input.files.decode import read_document
 from kschedx.input.files.deployer import Deployer
 from kschedx.input.files.duplicates import describe_replaced
 from kschedx.input.files.gitops_objects import GITOPS_KINDS, GitOpsObject
-from kschedx.input.files.hooks import Hook, HookRules, LifeCycle, runs_to_simulate
+from kschedx.input.files.hooks import EarlierHook, Hook, HookRules, LifeCycle, runs_to_simulate
 from kschedx.input.files.limits import DEFAULT_MAX_BYTES
 from kschedx.input.files.manifest import Manifest, ManifestKey
 from kschedx.input.files.manifest_builder import (
@@ -104,6 +104,8 @@ class Manifests(Record, dict=True):
     """
     earlier_manifests: Sequence[Manifest] = ()
     """The manifests that a later one of the same build replaces in `documents`, such as a hook."""
+    earlier_hooks: Sequence[EarlierHook] = ()
+    """The hooks with pods that a later manifest replaces in `documents`. Each is checked apart."""
     content_by_file: Mapping[str, bytes] = field(default_factory=dict)
     """The raw content of each file, by file name. Findings quote the faulty line from it."""
     rendered_json_by_file: Mapping[str, bytes] = field(default_factory=dict)
@@ -318,7 +320,8 @@ class Manifests(Record, dict=True):
         )
         has_active_cron_job = any(not cron_job.spec.suspend for cron_job in self.cron_jobs)
         has_kueue_job = any(QUEUE_LABEL in resource.labels for resource in self.custom_resources)
-        if has_active_cron_job or has_kueue_job or self.hooks or self.has_malformed:
+        has_hooks = self.hooks or self.earlier_hooks
+        if has_active_cron_job or has_kueue_job or has_hooks or self.has_malformed:
             return False
         checked_types = (Workload, Pod, PodDisruptionBudget, VOLCANO_JOB.if_loaded, CustomResource)
         return not any(isinstance(item, checked_types) for item in objects)

@@ -26,6 +26,7 @@ from kschedx.base.words import join_names, printable
 from kschedx.input.files.deployer import Deployer
 from kschedx.input.files.duplicates import RENAME_DUPLICATE
 from kschedx.input.files.gitops_objects import GITOPS_KINDS
+from kschedx.input.files.hooks import EarlierHook
 from kschedx.input.files.manifest import Manifest, ManifestKey
 from kschedx.input.files.manifest_builder import (
     DECRYPT_IT_YOURSELF,
@@ -54,11 +55,7 @@ from kschedx.input.repository.problems import (
 )
 from kschedx.input.repository.pruning import ARGO_CD_KINDS, is_removed
 from kschedx.input.repository.rendering import BuildOutput, Rendering
-from kschedx.input.repository.repeated_objects import (
-    earlier_manifests,
-    has_pods,
-    unchecked_versions,
-)
+from kschedx.input.repository.repeated_objects import earlier_manifests, earlier_versions, has_pods
 from kschedx.input.repository.repository import RenderedRoot, Repository
 from kschedx.input.repository.roots import FILE, FOLDER
 from kschedx.input.repository.separators import require_separate_objects
@@ -246,6 +243,7 @@ class ManifestReader:
         numbers = count()
         counts = Counter[Name]()
         earlier: list[Manifest] = []
+        earlier_hooks: list[EarlierHook] = []
         for rendering, name in builds:
             if name not in rendering.builds:  # it exists only in the other version
                 continue
@@ -260,7 +258,7 @@ class ManifestReader:
             problems += self._problems(build, output)
             counts.update({item.name for item in output.items})
             earlier += earlier_manifests(output.items, self._namespace)
-            problems += self._report_repeated(build, output)
+            earlier_hooks += self._read_repeated(build, output, problems)
             build_items = {
                 _identity_of(item, next(numbers)): (build, item)
                 for item in output.items
@@ -299,6 +297,7 @@ class ManifestReader:
             rendered_gitops_objects=gitops_objects_of(builds, self._repository, self._namespace),
             deployers=deployers,
             earlier_manifests=earlier,
+            earlier_hooks=earlier_hooks,
             defined_twice={
                 *manifests.defined_twice,
                 *(self._key_of(item) for _, item in items.values() if counts[item.name] > 1),
@@ -308,15 +307,19 @@ class ManifestReader:
             all_objects=replace(manifests.all_objects, warnings=warnings),
         )
 
-    def _report_repeated(self, build: Build, output: BuildOutput) -> Iterator[SkippedInput]:
-        """Report the objects of a build that are deployed, but not checked, for their name."""
-        if build.name.kind == "Application":  # Argo CD deploys only the last manifest of a name
-            return
-        for item in unchecked_versions(output.items, self._namespace):
+    def _read_repeated(
+        self, build: Build, output: BuildOutput, problems: list[SkippedInput | Unrendered]
+    ) -> Iterator[EarlierHook]:
+        """Yield the hooks that a later manifest hides. Add other hidden objects to `problems`."""
+        for item, key, later, runs_alone in earlier_versions(build, output, self._namespace):
+            if runs_alone:
+                documents = self._rendered_documents([(build, item)], problems)
+                yield from (EarlierHook(key, later, document) for document in documents)
+                continue
             source = self.with_shown_path(item.source or build.source)
             why = "a later manifest has the same name, and only that one is checked"
             name = item.name._replace(kind=f"one version of {item.name.kind}")
-            yield SkippedInput(*name, source, why, RENAME_DUPLICATE)
+            problems.append(SkippedInput(*name, source, why, RENAME_DUPLICATE))
 
     def _report_overwritten(
         self, earlier: tuple[Build, Item], later: tuple[Build, Item]

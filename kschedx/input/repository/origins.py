@@ -12,7 +12,7 @@ revision of --base-ref, with which the user's change is compared.
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from typing import Any, Final
 
@@ -63,6 +63,18 @@ class RenderedObject(Record):
 
     part: Part
     item: Item
+    later_namesakes: int = 0
+    """The number of objects with the same name that follow it in the build, such as hooks."""
+
+    @property
+    def key(self) -> tuple[Name, Name, int]:
+        """The name of the build, that of the object, and `later_namesakes`."""
+        return self.part.build_name, self.item.name, self.later_namesakes
+
+    def counterpart_in(self, items: Sequence[Item]) -> Item | None:
+        """Return this object in another output of its build; None if that lacks it."""
+        last_first = [item for item in reversed(items) if item.name == self.item.name]
+        return last_first[self.later_namesakes] if self.later_namesakes < len(last_first) else None
 
     @property
     def build_chain(self) -> list[Build]:
@@ -75,16 +87,19 @@ class RenderedObject(Record):
         """The same object as rendered from the base; None if there is none."""
         old = self.part.rendered_root.old
         items = old.outputs.get(self.part.build_name, BuildOutput()).items if old else ()
-        return next((item for item in items if item.name == self.item.name), None)
+        return self.counterpart_in(items)
 
 
-def find_rendered_object(cluster: ClusterBuilds, name: Name) -> RenderedObject | None:
+def find_rendered_object(
+    cluster: ClusterBuilds, name: Name, later_namesakes: int = 0
+) -> RenderedObject | None:
     """Return the last rendered object of a cluster that has this name; None if there is none.
 
     An object also matches if its manifest has no namespace, or if `name` begins with its
-    `generateName`.
+    `generateName`. The last `later_namesakes` matches in a build are passed over.
     """
     for part in reversed(cluster.parts):
+        passed: list[Name] = []
         for item in reversed(
             part.rendered_root.new.outputs.get(part.build_name, BuildOutput()).items
         ):
@@ -95,7 +110,9 @@ def find_rendered_object(cluster: ClusterBuilds, name: Name) -> RenderedObject |
             else:
                 has_name = name.name == written.name
             if written.kind == name.kind and has_name and written.namespace in (name.namespace, ""):
-                return RenderedObject(part, item)
+                if len(passed) == later_namesakes:
+                    return RenderedObject(part, item, passed.count(written))
+                passed.append(written)
     return None
 
 
@@ -134,8 +151,8 @@ class FieldTracer:
         while builds := [build for build in rendering.pending if build.name in needed_names]:
             rendering.run(builds)
         items = rendering.outputs.get(subject.part.build_name, BuildOutput()).items
-        manifest = next((item.value for item in items if item.name == subject.item.name), None)
-        return value_at(manifest, address, ABSENT)
+        item = subject.counterpart_in(items)
+        return value_at(item.value if item else None, address, ABSENT)
 
     def place_of(
         self, subject: RenderedObject, address: Address, edits: FileEdits

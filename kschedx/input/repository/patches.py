@@ -13,6 +13,7 @@ lead to a field. A *build* is one run of kustomize or Helm, or a set of plain ma
 from __future__ import annotations
 
 import re
+from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from functools import cached_property, partial
@@ -67,8 +68,8 @@ _CandidateEdit = tuple[str, str, bool]
 """A file, its new text, and whether the text that is replaced is new since the base."""
 _Assignment = tuple[str, Address, Any]
 """A file, an address in it that begins with the number of a document, and the value to write."""
-_Objects = Mapping[tuple[Name, Name], Any]
-"""Rendered manifests. The key is the name of the build and the name of the object."""
+_Objects = Mapping[tuple[Name, Name, int], Any]
+"""Rendered manifests. The key is that of a `RenderedObject`."""
 _NESTED_MANIFESTS: Final = (
     (("items",), ()),
     (("patches",), ("patch",)),
@@ -97,11 +98,11 @@ class WantedChanges(Record):
     An edit may change these objects too, as when two workloads read one key of a chart's values.
     """
 
-    def changes_of(self, part: Name, name: Name) -> list[NewValue]:
+    def changes_of(self, part: Name, name: Name, later_namesakes: int) -> list[NewValue]:
         """Return the changes that are wanted in the object `name` of the build `part`."""
         changes: list[NewValue] = []
         for subject, operations in self.patches:
-            if (subject.part.build_name, subject.item.name) == (part, name):
+            if subject.key == (part, name, later_namesakes):
                 goal = with_json_patch(subject.item.value, operations)
                 changes += differences(subject.item.value, goal)
         return changes
@@ -126,7 +127,7 @@ class Patcher:
         """Return the file edits as they are after each object of `wish`; None as in `edits_for`."""
         stages = []
         for subject, _ in wish.patches:
-            for change in wish.changes_of(subject.part.build_name, subject.item.name):
+            for change in wish.changes_of(*subject.key):
                 extended_edits = self._add_edit_for(subject, change, wish, edits)
                 if extended_edits is None:
                     return None
@@ -146,7 +147,7 @@ class Patcher:
         is_already_changed = _is_same(manifest, with_value_at(manifest, *change))
         if is_already_changed:
             return edits
-        subject = RenderedObject(subject.part, replace(subject.item, value=manifest))
+        subject = replace(subject, item=replace(subject.item, value=manifest))
         candidates = self._candidate_edits(subject, *change, edits, wish.cluster_count)
         for file, text in islice(candidates, _MAX_TRIES):
             extended_edits = {**edits, file: text.encode(errors="surrogateescape")}
@@ -374,13 +375,15 @@ def _objects_to_compare(rendering: Rendering, subject: RenderedObject) -> _Objec
     working_builds = {
         name for name in rendering.builds if not rendering.outputs.get(name, BuildOutput()).error
     }
-    return {
-        (build, item.name): item.value
-        for build, output in rendering.outputs.items()
-        for item in output.items
-        if item.name not in working_builds
-        and (item.name.kind not in _IGNORED_KINDS or item.name == subject.item.name)
-    }
+    objects: dict[tuple[Name, Name, int], Any] = {}
+    for build, output in rendering.outputs.items():
+        later_namesakes = Counter[Name]()
+        for item in reversed(output.items):
+            is_ignored = item.name.kind in _IGNORED_KINDS and item.name != subject.item.name
+            if item.name not in working_builds and not is_ignored:
+                objects[build, item.name, later_namesakes[item.name]] = item.value
+                later_namesakes[item.name] += 1
+    return objects
 
 
 def _is_as_wanted(
@@ -391,13 +394,13 @@ def _is_as_wanted(
     The objects in `wish.companions` may have the same change. And one line may set several
     fields, so the edit may also make other changes of the wish.
     """
-    subject_key = subject.part.build_name, subject.item.name
+    subject_key = subject.key
     for key in {subject_key, *old, *new}:
         before = old.get(key)
         after = new.get(key)
-        part, name = key
+        part, name, later_namesakes = key
         # Take the other wanted changes for granted, as far as the edit has made them.
-        for address, value in wish.changes_of(part, name):
+        for address, value in wish.changes_of(part, name, later_namesakes):
             if value_at(after, address, ABSENT) == value:
                 before = with_value_at(before, address, value)
         may_change = key == subject_key or (name.kind, name.name) in wish.companions

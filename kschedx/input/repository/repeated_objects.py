@@ -2,18 +2,21 @@
 
 A chart may have a ServiceAccount both as a hook, for a migration Job, and as an ordinary manifest.
 Only the last manifest is checked, but each of them decides when the object exists. An earlier one
-that says something else, such as a second hook Job of the same name, is reported as not checked.
+that says something else is reported as not checked, unless it is a hook Job or pod that runs alone.
 
 Upstream: Helm runs every hook, whatever its name (pkg/action/hooks.go). Argo CD keeps only the last
 manifest of a name (DeduplicateTargetObjects in controller/state.go), and kustomize refuses two.
 """
 
 from collections.abc import Iterable, Iterator
+from typing import NamedTuple
 
 from kschedx.base.nested_values import mapping_or_empty, text_at
-from kschedx.input.files.hooks import HookRules
-from kschedx.input.files.manifest import Manifest
-from kschedx.input.repository.builds import Item, Name
+from kschedx.input.files.hooks import HookRules, never_meet
+from kschedx.input.files.manifest import Manifest, ManifestKey
+from kschedx.input.repository.builds import Build, Item, Name
+from kschedx.input.repository.helm import HelmBuild
+from kschedx.input.repository.rendering import BuildOutput
 from kschedx.model.ecosystem.custom_resources import makes_pods
 from kschedx.model.snapshot.snapshot import Source
 
@@ -25,30 +28,44 @@ def has_pods(item: Item) -> bool:
     return makes_pods(item.group, item.name.kind, item.spec)
 
 
+class EarlierVersion(NamedTuple):
+    """A deployed object for which the last manifest of its name cannot stand in."""
+
+    item: Item
+    key: ManifestKey
+    later_namesakes: int
+    runs_alone: bool
+    """Whether it is a hook Job or pod that never meets the others of its name."""
+
+
 def earlier_manifests(items: Iterable[Item], namespace: str) -> Iterator[Manifest]:
     """Yield the manifests that a later one of the same object follows, except those with pods."""
-    for earlier, _ in _repetitions(items, namespace):
-        if not has_pods(earlier):
-            yield _manifest_of(earlier, namespace)
+    for *earlier, _ in _repetitions(items, namespace):
+        yield from (_manifest_of(item, namespace) for item in earlier if not has_pods(item))
 
 
-def unchecked_versions(items: Iterable[Item], namespace: str) -> Iterator[Item]:
-    """Yield the deployed objects for which the last manifest of their name cannot stand in."""
-    for earlier, last in _repetitions(items, namespace):
-        is_deployed = HookRules().is_deployed(_manifest_of(earlier, namespace).metadata_object)
-        if is_deployed and _checked_content(earlier) != _checked_content(last):
-            yield earlier
+def earlier_versions(build: Build, output: BuildOutput, namespace: str) -> Iterator[EarlierVersion]:
+    """Yield the deployed objects of a build that differ from the last manifest of their name."""
+    if build.name.kind == "Application":  # Argo CD deploys only the last manifest of a name
+        return
+    for items in _repetitions(output.items, namespace):
+        key = _manifest_of(items[-1], namespace).key
+        objects = [_manifest_of(item, namespace).metadata_object for item in items]
+        runs_alone = isinstance(build, HelmBuild) and never_meet(objects, key)
+        for index, item in enumerate(items[:-1]):
+            is_deployed = HookRules().is_deployed(objects[index])
+            if is_deployed and _checked_content(item) != _checked_content(items[-1]):
+                yield EarlierVersion(item, key, len(items) - 1 - index, runs_alone)
 
 
-def _repetitions(items: Iterable[Item], namespace: str) -> Iterator[tuple[Item, Item]]:
-    """Yield each object that a later one of the same name follows, together with the last one."""
+def _repetitions(items: Iterable[Item], namespace: str) -> Iterator[list[Item]]:
+    """Yield all manifests of each object that has several, in order."""
     versions: dict[tuple[str, Name], list[Item]] = {}
     for item in items:
         if text_at(item.value, "metadata.name"):  # `generateName` makes a new object each time
             name = item.name._replace(namespace=item.name.namespace or namespace)
             versions.setdefault((item.group, name), []).append(item)
-    for *earlier_versions, last in versions.values():
-        yield from ((earlier, last) for earlier in earlier_versions)
+    return (namesakes for namesakes in versions.values() if len(namesakes) > 1)
 
 
 def _checked_content(item: Item) -> object:
