@@ -83,7 +83,8 @@ def simulate_orders(
     search = Search(explored.runs, explored.complete, max(MAX_RUNS, explored.runs))
     result = ChangeResult(options, detect, runs, effects, rollouts, drain, search, is_one_of_many)
     is_left_pending = any(item.unplaced_count and item.after.min < item.before for item in effects)
-    if explored.ran_out_of_work and result.worst_run.succeeds and not is_left_pending:
+    is_cut_short = explored.ran_out_of_work or result.world.has_left_out_choices
+    if is_cut_short and result.worst_run.succeeds and not is_left_pending:
         result = replace(result, untried_order_may_fail=may_lose_last_room(result.world))
     if samples and (worse := with_other_times(runs[0], effects)):
         worse_run, worse_effects = worse

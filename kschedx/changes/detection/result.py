@@ -123,7 +123,7 @@ class ChangeResult(Record, dict=True):
     is_one_of_many: bool = False
     """Whether orders of events that were not simulated may affect other pods."""
     untried_order_may_fail: bool = False
-    """Whether workloads compete for room, and the search for a failing order ran out of work."""
+    """Whether workloads compete for room, and the search for a failing order reached a limit."""
     depends_on_times: bool = False
     """Whether a risk shows only if pods start more slowly and stop sooner than assumed."""
     commands: Sequence[CommandResult] = ()

@@ -215,7 +215,9 @@ def _choose_by_backoff(world: World, entry: QueuedPod) -> QueuedPod:
         # A new pod that overtakes the pod of another workload is `Race.NEW_POD_OVERTAKES`.
         return has_failed_before or group_of(entry) is not None
 
-    due = list(islice(world.queue.due(), MAX_COMPETITORS))
+    all_due = iter(world.queue.due())
+    due = list(islice(all_due, MAX_COMPETITORS))
+    world.has_left_out_choices |= next(all_due, None) is not None
     competitors = [entry]
     for due_pod in due:
         if (

@@ -83,6 +83,8 @@ class WorldState:
         """The answers to what Kubernetes leaves open, which together define an order of events."""
         self.choose = self.choices.choose
         """Function that takes a number of equally valid options, and returns the index of one."""
+        self.has_left_out_choices = False
+        """Whether too many pods were Pending to offer each order that could matter as a choice."""
         self.event_queue = EventQueue(self.choices)
         """The events that are planned for later, such as the stop of a deleted pod."""
         self.scheduler_waits_for: Owner | None = None
@@ -118,6 +120,8 @@ class WorldState:
         self.new_workloads: set[Owner] = set()
         """Workloads that are created during the simulation, and so have no pods in the snapshot."""
         self.deleted_workloads: set[Owner] = set()
+        self.have_chosen_deletion: set[Owner | None] = set()
+        """The controllers that have chosen one of several equal pods to delete."""
         self.dirty = SyncQueue(self.choices)
         """The workloads whose controllers need to sync."""
         self.changed_pods: dict[str, LivePod] = {}

@@ -7,8 +7,7 @@ the pods are grouped by the effect of their deletion, and `World.choose` picks a
 simulation can then be repeated with the other choices.
 
 Upstream: none; every order chosen here is one that the real controllers allow.
-Differences: only requests and required node affinity are evaluated, and at most MAX_EQUAL_PODS pods
-are compared.
+Differences: only requests, taints and required node affinity are evaluated.
 """
 
 from __future__ import annotations
@@ -19,8 +18,9 @@ from typing import Final, NamedTuple
 
 from kschedx.base.caching import LazyDict
 from kschedx.base.record import Record
+from kschedx.model.api.node import UNSCHEDULABLE
 from kschedx.model.cluster.scheduling.accounting import Amounts
-from kschedx.model.cluster.scheduling.placement import RequiredNodeAffinity
+from kschedx.model.cluster.scheduling.placement import RequiredNodeAffinity, untolerated_taints
 from kschedx.model.cluster.views.node_view import NodeView
 from kschedx.model.cluster.views.pod_view import PodView
 from kschedx.model.cluster.workloads.ownership import Owner
@@ -28,13 +28,17 @@ from kschedx.replay.simulate.live_pod import LivePod
 from kschedx.replay.simulate.world import World
 
 MAX_EQUAL_PODS: Final = 32
-"""Maximum number of equally ranked pods that are compared when choosing one to delete."""
+"""Maximum number of equally ranked pods that are compared after a controller's first deletion.
+
+The first choice compares all. It is the one that can block a rollout which frees room, and a pod
+that blocks any other rollout does so whenever its turn comes.
+"""
 MAX_WAITING_PODS: Final = 256
 """Maximum number of pending pods that are considered when choosing a pod to delete."""
 MAX_POD_SHAPES: Final = 16
 """Maximum number of shapes of pending pods that are checked against a node.
 
-A pod's shape is its requests and its required node affinity.
+A pod's shape is its requests, tolerations and required node affinity.
 """
 
 
@@ -82,7 +86,9 @@ class DeletionOrder:
         if len(equals) < 2 or not (self._replacement or cluster.waiting):
             return equals[0]
         pod_by_effect: dict[_FitsAfterDeletion, LivePod] = {}
-        for live in equals[:MAX_EQUAL_PODS]:
+        is_first = equals[0].owner not in self._world.have_chosen_deletion
+        self._world.have_chosen_deletion.add(equals[0].owner)
+        for live in equals if is_first else equals[:MAX_EQUAL_PODS]:
             if live.node in cluster.nodes:
                 effect = self._cache.get(live.key) or self._fits_after_deletion(live)
                 pod_by_effect.setdefault(effect, live)
@@ -137,7 +143,7 @@ class DeletionOrder:
 
 
 class _Shape(Record):
-    """A pod's requests and required node affinity, for a quick check whether it fits a node."""
+    """A pod's requests and rules for nodes, for a quick check whether it fits a node."""
 
     pod: PodView
     affinity: RequiredNodeAffinity
@@ -157,6 +163,10 @@ class _Shape(Record):
                 return False
             if wanted > allocatable[name] - used.get(name, 0) + freed.get(name, 0):
                 return False
+        spec = node.node.spec
+        taints = (*spec.taints, UNSCHEDULABLE) if spec.unschedulable else spec.taints
+        if taints and untolerated_taints(taints, self.pod.pod.spec.tolerations):
+            return False
         return self.affinity.matches(node)
 
 
@@ -172,8 +182,10 @@ def _other_pending_shapes(world: World, live: LivePod) -> list[_Shape]:
             continue
         spec = view.pod.spec
         # The parts of a shape contain dicts, so their text serves as the key.
-        shape_key = repr((view.requests, spec.node_selector, spec.node_affinity))
+        shape_key = repr((view.requests, spec.node_selector, spec.node_affinity, spec.tolerations))
         shapes.setdefault(shape_key, view)
-        if len(shapes) == MAX_POD_SHAPES:
+        if len(shapes) > MAX_POD_SHAPES:
             break
-    return [_Shape.of(view) for view in shapes.values()]
+    if len(shapes) > MAX_POD_SHAPES or len(world.cache.pending_pods) > MAX_WAITING_PODS:
+        world.has_left_out_choices = True
+    return [_Shape.of(view) for view in islice(shapes.values(), MAX_POD_SHAPES)]

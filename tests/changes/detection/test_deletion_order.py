@@ -1,0 +1,62 @@
+"""A rollout is not OK just because the pod that frees no room came last among equal pods."""
+
+import pytest
+
+from kschedx.replay.simulate.controllers import deletion_order
+from tests.changes.detection.failing_clusters import ClusterFile
+from tests.replay.simulate.clusters import deployment, node, pod
+
+SHRINK = "try --no-fixes kubectl set resources deploy/web --requests=cpu=1"
+ONE_BY_ONE = {"strategy": {"rollingUpdate": {"maxSurge": 0, "maxUnavailable": 1}}}
+CLOSED = {
+    "cordon": {"unschedulable": True},
+    "taint": {"taints": [{"key": "retired", "effect": "NoSchedule"}]},
+}
+
+
+def full_cluster(folder, replicas, spec_of_last_node, *others):
+    """Each pod of web fills a node, and all have the same age."""
+    nodes = [node(f"n{number:02}", "3") for number in range(replicas)]
+    nodes[-1]["spec"] = spec_of_last_node
+    names = [each["metadata"]["name"] for each in nodes]
+    web = deployment("web", "3", *names, workload_spec=ONE_BY_ONE)
+    for name, each in zip(names, web[2:], strict=True):
+        each["metadata"] |= {"name": f"web-{name}", "uid": name}
+    return ClusterFile(folder, *nodes, *web, *others)
+
+
+@pytest.mark.parametrize("replicas", [10, deletion_order.MAX_EQUAL_PODS + 8])
+@pytest.mark.parametrize("closed_by", CLOSED)
+def test_the_pod_on_a_closed_node_may_be_deleted_first(tmp_path, replicas, closed_by):
+    code, screen = full_cluster(tmp_path, replicas, CLOSED[closed_by]).screen(SHRINK)
+
+    assert code == 1
+    assert screen.startswith("Stuck: the rollout of Deployment default/web may deadlock")
+
+
+@pytest.mark.parametrize(
+    ("spec", "others"),
+    [({}, ()), (CLOSED["cordon"], (node("spare"),))],
+    ids=["open node", "room elsewhere"],
+)
+def test_the_order_is_harmless_if_each_replacement_has_room(tmp_path, spec, others):
+    code, screen = full_cluster(tmp_path, 40, spec, *others).screen(SHRINK)
+
+    assert (code, screen[:3]) == (0, "OK:")
+
+
+@pytest.mark.parametrize(
+    ("more_shapes", "cpu", "is_doubted"),
+    [(0, "2", False), (1, "2", True), (1, "64", False)],
+    ids=["all compared", "too many", "no rival"],
+)
+def test_pending_pods_that_were_not_compared_are_a_doubt_if_one_competes(
+    tmp_path, more_shapes, cpu, is_doubted
+):
+    shapes = deletion_order.MAX_POD_SHAPES - 1 + more_shapes
+    too_large = [pod(f"large{number}", str(100 + number)) for number in range(shapes)]
+    cluster = full_cluster(tmp_path, 4, {}, node("spare", "1"), *too_large, pod("rival", cpu))
+
+    report = cluster.report(SHRINK)
+
+    assert ("pods compete for room" in str(report["assessment"])) == is_doubted
