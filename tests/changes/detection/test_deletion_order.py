@@ -34,6 +34,20 @@ def test_the_pod_on_a_closed_node_may_be_deleted_first(tmp_path, replicas, close
     assert screen.startswith("Stuck: the rollout of Deployment default/web may deadlock")
 
 
+@pytest.mark.parametrize(("repelled", "verdict"), [("web", "Stuck:"), ("nobody", "OK:")])
+def test_the_pod_whose_node_repels_its_replacement_may_be_deleted_first(
+    tmp_path, repelled, verdict
+):
+    selector = {"matchLabels": {"app": repelled}}
+    term = {"topologyKey": "kubernetes.io/hostname", "labelSelector": selector}
+    rule = {"podAntiAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": [term]}}
+    neighbour = pod("neighbour", "0", on="n09", affinity=rule)
+
+    _, screen = full_cluster(tmp_path, 10, {}, neighbour).screen(SHRINK)
+
+    assert screen.startswith(verdict)
+
+
 @pytest.mark.parametrize(
     ("spec", "others"),
     [({}, ()), (CLOSED["cordon"], (node("spare"),))],

@@ -7,7 +7,8 @@ the pods are grouped by the effect of their deletion, and `World.choose` picks a
 simulation can then be repeated with the other choices.
 
 Upstream: none; every order chosen here is one that the real controllers allow.
-Differences: only requests, taints and required node affinity are evaluated.
+Differences: only requests, taints and required node affinity are evaluated, except for a
+replacement that fits nowhere else, in a choice that compares all pods.
 """
 
 from __future__ import annotations
@@ -24,7 +25,9 @@ from kschedx.model.cluster.scheduling.placement import RequiredNodeAffinity, unt
 from kschedx.model.cluster.views.node_view import NodeView
 from kschedx.model.cluster.views.pod_view import PodView
 from kschedx.model.cluster.workloads.ownership import Owner
+from kschedx.replay.engine.scheduler import Ability
 from kschedx.replay.simulate.live_pod import LivePod
+from kschedx.replay.simulate.placing import find_node_with_alternatives
 from kschedx.replay.simulate.world import World
 
 MAX_EQUAL_PODS: Final = 32
@@ -88,9 +91,13 @@ class DeletionOrder:
         pod_by_effect: dict[_FitsAfterDeletion, LivePod] = {}
         is_first = equals[0].owner not in self._world.have_chosen_deletion
         self._world.have_chosen_deletion.add(equals[0].owner)
-        for live in equals if is_first else equals[:MAX_EQUAL_PODS]:
+        compares_all = is_first or len(equals) <= MAX_EQUAL_PODS
+        needs_all_rules = compares_all and self._replacement_needs_freed_place()
+        for live in equals if compares_all else equals[:MAX_EQUAL_PODS]:
             if live.node in cluster.nodes:
                 effect = self._cache.get(live.key) or self._fits_after_deletion(live)
+                if needs_all_rules and effect.replacement and not self._may_take_place_of(live):
+                    effect = effect._replace(replacement=False)
                 pod_by_effect.setdefault(effect, live)
         if len(pod_by_effect) < 2:
             return equals[0]
@@ -105,6 +112,23 @@ class DeletionOrder:
             ),
         )
         return pod_by_effect[options[self._world.choose(len(options))]]
+
+    def _replacement_needs_freed_place(self) -> bool:
+        """Return whether the replacement fits no node until an old pod is gone."""
+        scheduler = self._world.scheduler
+        if self._replacement is None or self._beside:
+            return False
+        return Ability.FILTER_NODE in scheduler.abilities and not find_node_with_alternatives(
+            self._replacement.pod, self._world.cluster, scheduler, others=0
+        )
+
+    def _may_take_place_of(self, live: LivePod) -> bool:
+        """Return whether the scheduler's rules let the replacement follow on a pod's node."""
+        assert self._replacement is not None
+        world = self._world
+        node = world.views.without(world.cluster.nodes[live.node], (live.view,))
+        rules = world.scheduler.rules_if_tried(self._replacement.pod, world.cluster.with_node(node))
+        return rules is not None and rules.fits(node)
 
     def _fits_after_deletion(self, live: LivePod) -> _FitsAfterDeletion:
         """Work out which pods would fit the node of `live` without that pod, and cache it."""
