@@ -32,7 +32,11 @@ from kschedx.replay.simulate.orders import (
     work_share_for_cluster,
 )
 from kschedx.replay.simulate.pod_limit import exceeds_any_cluster
-from kschedx.replay.simulate.rivals import may_lose_last_room, pods_compete
+from kschedx.replay.simulate.rivals import (
+    may_lose_last_room,
+    pods_compete,
+    waits_beside_pending_rival,
+)
 from kschedx.replay.simulate.sampling import is_too_large_to_repeat, may_vary, sample_effects
 from kschedx.replay.simulate.scenario import Scenario, Simulated
 from kschedx.replay.simulate.ties import (
@@ -83,9 +87,8 @@ def simulate_orders(
     search = Search(explored.runs, explored.complete, max(MAX_RUNS, explored.runs))
     result = ChangeResult(options, detect, runs, effects, rollouts, drain, search, is_one_of_many)
     is_left_pending = any(item.unplaced_count and item.after.min < item.before for item in effects)
-    is_cut_short = explored.ran_out_of_work or result.world.has_left_out_choices
-    if is_cut_short and result.worst_run.succeeds and not is_left_pending:
-        result = replace(result, untried_order_may_fail=may_lose_last_room(result.world))
+    if result.worst_run.succeeds and not is_left_pending:
+        result = replace(result, untried_order_may_fail=_untried_order_may_fail(explored, runs))
     if samples and (worse := with_other_times(runs[0], effects)):
         worse_run, worse_effects = worse
         result = replace(
@@ -130,6 +133,16 @@ def _explore(
         explored = _with_other_tie_orders(explored)
     others = (run for run in explored.all_runs if run is not explored.worst)
     return explored, [explored.worst, *others]
+
+
+def _untried_order_may_fail(explored: Exploration[Simulated], runs: Sequence[Simulated]) -> bool:
+    """Return whether a search without a failure has left out orders in which a rival may win."""
+    world = runs[0].world
+    if (explored.ran_out_of_work or world.has_left_out_choices) and may_lose_last_room(world):
+        return True
+    # The usual number of orders is enough, unless a rival has really made a new pod wait.
+    is_partial = not explored.complete and explored.runs > 1
+    return is_partial and any(waits_beside_pending_rival(run.world) for run in runs)
 
 
 def _may_race_for_room(world: World) -> bool:

@@ -51,6 +51,24 @@ def may_lose_last_room(world: World) -> bool:
     return False
 
 
+def waits_beside_pending_rival(world: World) -> bool:
+    """Return whether a pod that was Pending before the change took room while a new one waited."""
+    if not world.initial.cluster.waiting:
+        return False
+    waiting: dict[str, LivePod] = {}
+    for event in world.events[world.events_at_start :]:
+        if not world.initial.has_pod(event.pod):
+            if event.code == "unschedulable" and event.workload in world.watched:
+                waiting[event.pod.uid] = event.pod
+            elif event.code in {"bound", "gone"}:
+                waiting.pop(event.pod.uid, None)
+        elif event.code == "bound" and (node := world.cache.node(event.node)):
+            others = (live for live in waiting.values() if live.owner != event.pod.owner)
+            if any(may_run_on(live.view, node) for live in others):
+                return True
+    return False
+
+
 def _has_preemptions(world: World) -> bool:
     return any(event.code == "preempts" for event in world.events[world.events_at_start :])
 

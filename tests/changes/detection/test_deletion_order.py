@@ -74,3 +74,26 @@ def test_pending_pods_that_were_not_compared_are_a_doubt_if_one_competes(
     report = cluster.report(SHRINK)
 
     assert ("pods compete for room" in str(report["assessment"])) == is_doubted
+
+
+@pytest.mark.parametrize(
+    ("rivals", "verdict"), [("45", "Not checked: pods compete"), ("89", "OK:")]
+)
+def test_untried_orders_are_a_doubt_if_a_pending_pod_makes_a_new_one_wait(
+    tmp_path, rivals, verdict
+):
+    """One of many orders lets pods of 4 and 5 CPUs take all freed room. Larger ones never fit."""
+    selector = {"matchLabels": {"app": "web"}}
+    term = {"topologyKey": "kubernetes.io/hostname", "labelSelector": selector}
+    rule = {"podAntiAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": [term]}}
+    cluster = ClusterFile(
+        tmp_path,
+        *(node(f"n{number}", cpu) for number, cpu in enumerate("7763")),
+        *deployment("web", "3", "n0", "n1", "n2", "n3", "n0", "n1", "n2", workload_spec=ONE_BY_ONE),
+        pod("neighbour", "0", on="n0", affinity=rule),
+        *(pod(f"rival{cpu}", cpu) for cpu in rivals),
+    )
+
+    _, screen = cluster.screen(SHRINK)
+
+    assert screen.startswith(verdict)

@@ -54,7 +54,7 @@ def test_empty_nodes_do_not_hide_an_order_that_leaves_a_pod_pending(tmp_path, dr
 def test_untried_orders_are_a_doubt_if_pods_compete_for_room(tmp_path):
     _, screen = cluster(tmp_path, TIGHT, empty_others=45).screen(DRAIN)
 
-    assert screen.startswith("Not checked: pods compete for room, and the change is too large")
+    assert screen.startswith("Not checked: pods compete for room, and there are too many")
 
 
 @pytest.mark.usefixtures("no_work_for_orders")
@@ -70,7 +70,7 @@ def test_untried_orders_are_no_doubt_once_a_pod_stays_pending(tmp_path):
     _, screen = cluster(tmp_path, TIGHT).screen(DRAIN)
 
     assert screen.startswith("Unsafe:")
-    assert "too large to simulate" not in screen
+    assert "too many possible orders" not in screen
 
 
 @pytest.mark.parametrize(("room", "gets_more"), [(AMPLE, False), (TIGHT, True)])

@@ -109,8 +109,8 @@ def _search_limit_doubts(change: ChangeResult) -> Iterator[Doubt]:
             yield Doubt(message, Uncertainty.NODE_ORDER.of(), is_about_outcome=False)
     if change.untried_order_may_fail or change.world.untried_scale_up_may_fail:
         message = (
-            "pods compete for room, and the change is too large to simulate in enough orders of "
-            "events to rule out that one of them stays Pending"
+            "pods compete for room, and there are too many possible orders of events to rule out "
+            "that one of them stays Pending"
         )
         yield Doubt(message, Uncertainty.EVENT_ORDER.of(), is_about_outcome=False)
 
