@@ -14,6 +14,7 @@ replacement that fits nowhere else, in a choice that compares all pods.
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
+from functools import cached_property
 from itertools import compress, islice
 from typing import Final, NamedTuple
 
@@ -25,6 +26,7 @@ from kschedx.model.cluster.scheduling.placement import RequiredNodeAffinity, unt
 from kschedx.model.cluster.views.node_view import NodeView
 from kschedx.model.cluster.views.pod_view import PodView
 from kschedx.model.cluster.workloads.ownership import Owner
+from kschedx.replay.engine.rules import Rules
 from kschedx.replay.engine.scheduler import Ability
 from kschedx.replay.simulate.live_pod import LivePod
 from kschedx.replay.simulate.placing import find_node_with_alternatives
@@ -92,11 +94,11 @@ class DeletionOrder:
         is_first = equals[0].owner not in self._world.have_chosen_deletion
         self._world.have_chosen_deletion.add(equals[0].owner)
         compares_all = is_first or len(equals) <= MAX_EQUAL_PODS
-        needs_all_rules = compares_all and self._replacement_needs_freed_place()
+        rules = self._rules_if_no_node_fits if compares_all else None
         for live in equals if compares_all else equals[:MAX_EQUAL_PODS]:
-            if live.node in cluster.nodes:
+            if node := cluster.nodes.get(live.node):
                 effect = self._cache.get(live.key) or self._fits_after_deletion(live)
-                if needs_all_rules and effect.replacement and not self._may_take_place_of(live):
+                if rules and effect.replacement and not rules.fits(node, removed=(live.view,)):
                     effect = effect._replace(replacement=False)
                 pod_by_effect.setdefault(effect, live)
         if len(pod_by_effect) < 2:
@@ -113,22 +115,17 @@ class DeletionOrder:
         )
         return pod_by_effect[options[self._world.choose(len(options))]]
 
-    def _replacement_needs_freed_place(self) -> bool:
-        """Return whether the replacement fits no node until an old pod is gone."""
-        scheduler = self._world.scheduler
-        if self._replacement is None or self._beside:
-            return False
-        return Ability.FILTER_NODE in scheduler.abilities and not find_node_with_alternatives(
-            self._replacement.pod, self._world.cluster, scheduler, others=0
-        )
-
-    def _may_take_place_of(self, live: LivePod) -> bool:
-        """Return whether the scheduler's rules let the replacement follow on a pod's node."""
-        assert self._replacement is not None
-        world = self._world
-        node = world.views.without(world.cluster.nodes[live.node], (live.view,))
-        rules = world.scheduler.rules_if_tried(self._replacement.pod, world.cluster.with_node(node))
-        return rules is not None and rules.fits(node)
+    @cached_property
+    def _rules_if_no_node_fits(self) -> Rules | None:
+        """The scheduler's rules for the replacement, if it fits only where an old pod has left."""
+        scheduler, cluster = self._world.scheduler, self._world.cluster
+        can_filter = Ability.FILTER_NODE in scheduler.abilities
+        if self._replacement is None or self._beside or not can_filter:
+            return None
+        pod = self._replacement.pod
+        if find_node_with_alternatives(pod, cluster, scheduler, others=0):
+            return None
+        return scheduler.rules_if_tried(pod, cluster)
 
     def _fits_after_deletion(self, live: LivePod) -> _FitsAfterDeletion:
         """Work out which pods would fit the node of `live` without that pod, and cache it."""
