@@ -41,6 +41,7 @@ from kschedx.replay.simulate.sampling import is_too_large_to_repeat, may_vary, s
 from kschedx.replay.simulate.scenario import Scenario, Simulated
 from kschedx.replay.simulate.ties import (
     creates_pods_of_several_workloads,
+    deletion_order_may_matter,
     has_ties,
     shuffled_orders,
     waiting_pod_competes,
@@ -129,7 +130,7 @@ def _explore(
     """
     share = _SHARE_OF_ORDERS * work_share_for_cluster(len(scenario.snapshot.all(Node)))
     explored = explore(scenario.simulate, order, share=share, runs_after=runs_after)
-    if ties and _may_race_for_room(explored.worst.world):
+    if ties and (_may_race_for_room(explored.worst.world) or _needs_shuffling(explored.worst)):
         explored = _with_other_tie_orders(explored)
     others = (run for run in explored.all_runs if run is not explored.worst)
     return explored, [explored.worst, *others]
@@ -152,6 +153,11 @@ def _may_race_for_room(world: World) -> bool:
     return _workloads_compete(world)
 
 
+def _needs_shuffling(run: Simulated) -> bool:
+    """Return whether a run may succeed only by the order in which equal pods were deleted."""
+    return run.succeeds and deletion_order_may_matter(run.world)
+
+
 def _workloads_compete(world: World) -> bool:
     """Return whether one workload may have taken room that another one needs."""
     if waiting_pod_competes(world):
@@ -163,7 +169,7 @@ def _with_other_tie_orders(explored: Exploration[Simulated]) -> Exploration[Simu
     """Add the runs that end in a new way if simultaneous events come in another order.
 
     The reversed order shows whether ties matter. Only then are they shuffled too, since a third
-    rival is the first in neither order.
+    rival is the first in neither order. Only shuffling varies the order of deletions.
     """
     first = explored.worst
     if is_too_large_to_repeat(first.result):
@@ -177,7 +183,7 @@ def _with_other_tie_orders(explored: Exploration[Simulated]) -> Exploration[Simu
         if run.world.settled and _ending(run) not in known_endings:
             known_endings.add(_ending(run))
             explored = explored.with_run(run)
-        elif choices.tie_order is TieOrder.REVERSED:
+        elif choices.tie_order is TieOrder.REVERSED and not _needs_shuffling(first):
             break
     return explored
 

@@ -48,6 +48,20 @@ def has_ties(world: World) -> bool:
     return False
 
 
+def deletion_order_may_matter(world: World) -> bool:
+    """Return whether a controller has chosen among equal pods, and a new pod has waited for room.
+
+    Then each deletion decides where room becomes free, and a series of them can leave none.
+    """
+    choosers = set(map(world.store.top_owner, filter(None, world.have_chosen_deletion)))
+    return bool(choosers) and any(
+        event.code == "unschedulable"
+        and event.workload in choosers
+        and not (world.initial.has_pod(event.pod) or is_one_per_node(event.pod.pod))
+        for event in _events_of_change(world)
+    )
+
+
 def creates_pods_of_several_workloads(world: World) -> bool:
     """Return whether the change makes several workloads look for nodes. DaemonSets do not count."""
     return len({event.workload for event in creations_that_may_race(world)}) > 1

@@ -29,6 +29,7 @@ from kschedx.model.cluster.workloads.ownership import Owner
 from kschedx.replay.engine.rules import Rules
 from kschedx.replay.engine.scheduler import Ability
 from kschedx.replay.simulate.live_pod import LivePod
+from kschedx.replay.simulate.orders import TieOrder
 from kschedx.replay.simulate.placing import find_node_with_alternatives
 from kschedx.replay.simulate.world import World
 
@@ -84,8 +85,9 @@ class DeletionOrder:
         If the choice does not affect which pending pods fit, the first pod is returned.
         """
         cluster = self._world.cluster
-        if self._world.choices.varies_preemption:
-            # This simulation samples at random, as the choice also decides who has to be preempted.
+        choices = self._world.choices
+        if choices.varies_preemption or choices.tie_order is TieOrder.SHUFFLED:
+            # Such a sample finds what the groups hide: who is preempted, and effects that add up.
             return equals[self._world.choose(len(equals))]
         # Without a replacement or a pending pod, nothing could use the freed room.
         if len(equals) < 2 or not (self._replacement or cluster.waiting):
