@@ -49,11 +49,11 @@ def has_ties(world: World) -> bool:
 
 
 def deletion_order_may_matter(world: World) -> bool:
-    """Return whether a controller has chosen among equal pods, and a new pod has waited for room.
+    """Return whether a new pod has waited, and not every deletion frees room for a replacement.
 
-    Then each deletion decides where room becomes free, and a series of them can leave none.
+    A series of such deletions can leave no room, although each of them alone is harmless.
     """
-    choosers = set(map(world.store.top_owner, filter(None, world.have_chosen_deletion)))
+    choosers = set(map(world.store.top_owner, filter(None, world.may_delete_in_vain)))
     return bool(choosers) and any(
         event.code == "unschedulable"
         and event.workload in choosers

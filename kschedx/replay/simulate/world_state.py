@@ -122,6 +122,8 @@ class WorldState:
         self.deleted_workloads: set[Owner] = set()
         self.have_chosen_deletion: set[Owner | None] = set()
         """The controllers that have chosen one of several equal pods to delete."""
+        self.may_delete_in_vain: set[Owner | None] = set()
+        """Those that could have chosen a pod whose room its replacement cannot use, or may lose."""
         self.dirty = SyncQueue(self.choices)
         """The workloads whose controllers need to sync."""
         self.changed_pods: dict[str, LivePod] = {}

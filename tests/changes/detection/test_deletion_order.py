@@ -103,7 +103,7 @@ def test_untried_orders_are_a_doubt_if_a_pending_pod_makes_a_new_one_wait(
 
 @pytest.mark.parametrize(("spare_cpu", "verdict"), [("4", "Stuck:"), ("9", "OK:")])
 def test_a_series_of_deletions_may_leave_no_room(tmp_path, spare_cpu, verdict):
-    """New pods need the pool "new". If two others go first, one new pod is left without room."""
+    """New pods need the pool of the cache. If two pods outside it go first, it has no room."""
     new = {"pool": "new"}
     cluster = ClusterFile(
         tmp_path,
@@ -111,9 +111,12 @@ def test_a_series_of_deletions_may_leave_no_room(tmp_path, spare_cpu, verdict):
         node("n1", spare_cpu, labels=new),
         *(node(name, cpu) for name, cpu in (("n2", "7"), ("n3", "4"), ("n4", "4"))),
         *deployment("web", "3", "n0", "n1", "n2", "n3", "n4", "n2", workload_spec=ONE_BY_ONE),
+        pod("cache", "0", on="n0"),
     )
     container = {"name": "c", "resources": {"requests": {"cpu": "1"}}}
-    patch = {"spec": {"template": {"spec": {"nodeSelector": new, "containers": [container]}}}}
+    term = {"topologyKey": "pool", "labelSelector": {"matchLabels": {"app": "cache"}}}
+    rule = {"podAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": [term]}}
+    patch = {"spec": {"template": {"spec": {"affinity": rule, "containers": [container]}}}}
 
     _, screen = cluster.screen(f"try --no-fixes kubectl patch deploy/web -p '{json.dumps(patch)}'")
 

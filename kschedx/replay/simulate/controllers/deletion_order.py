@@ -103,6 +103,8 @@ class DeletionOrder:
                 if rules and effect.replacement and not rules.fits(node, removed=(live.view,)):
                     effect = effect._replace(replacement=False)
                 pod_by_effect.setdefault(effect, live)
+        if any(any(fits.others) or not fits.replacement for fits in pod_by_effect):
+            self._world.may_delete_in_vain.add(equals[0].owner)
         if len(pod_by_effect) < 2:
             return equals[0]
         # The least favourable first: the most other pending pods fit, and the replacement does not.
