@@ -53,6 +53,8 @@ def deletion_order_may_matter(world: World) -> bool:
 
     A series of such deletions can leave no room, although each of them alone is harmless.
     """
+    if world.scaled_up:
+        return False  # an autoscaler supplies the room, whichever pod goes first
     choosers = set(map(world.store.top_owner, filter(None, world.may_delete_in_vain)))
     return bool(choosers) and any(
         event.code == "unschedulable"

@@ -15,14 +15,18 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
 from functools import cached_property
-from itertools import compress, islice
+from itertools import compress, islice, pairwise
 from typing import Final, NamedTuple
 
 from kschedx.base.caching import LazyDict
 from kschedx.base.record import Record
 from kschedx.model.api.node import UNSCHEDULABLE
 from kschedx.model.cluster.scheduling.accounting import Amounts
-from kschedx.model.cluster.scheduling.placement import RequiredNodeAffinity, untolerated_taints
+from kschedx.model.cluster.scheduling.placement import (
+    HOSTNAME,
+    RequiredNodeAffinity,
+    untolerated_taints,
+)
 from kschedx.model.cluster.views.node_view import NodeView
 from kschedx.model.cluster.views.pod_view import PodView
 from kschedx.model.cluster.workloads.ownership import Owner
@@ -92,19 +96,7 @@ class DeletionOrder:
         # Without a replacement or a pending pod, nothing could use the freed room.
         if len(equals) < 2 or not (self._replacement or cluster.waiting):
             return equals[0]
-        pod_by_effect: dict[_FitsAfterDeletion, LivePod] = {}
-        is_first = equals[0].owner not in self._world.have_chosen_deletion
-        self._world.have_chosen_deletion.add(equals[0].owner)
-        compares_all = is_first or len(equals) <= MAX_EQUAL_PODS
-        rules = self._rules_if_no_node_fits if compares_all else None
-        for live in equals if compares_all else equals[:MAX_EQUAL_PODS]:
-            if node := cluster.nodes.get(live.node):
-                effect = self._cache.get(live.key) or self._fits_after_deletion(live)
-                if rules and effect.replacement and not rules.fits(node, removed=(live.view,)):
-                    effect = effect._replace(replacement=False)
-                pod_by_effect.setdefault(effect, live)
-        if any(any(fits.others) or not fits.replacement for fits in pod_by_effect):
-            self._world.may_delete_in_vain.add(equals[0].owner)
+        pod_by_effect = self._group_by_effect(equals)
         if len(pod_by_effect) < 2:
             return equals[0]
         # The least favourable first: the most other pending pods fit, and the replacement does not.
@@ -118,6 +110,33 @@ class DeletionOrder:
             ),
         )
         return pod_by_effect[options[self._world.choose(len(options))]]
+
+    def _group_by_effect(self, equals: Sequence[LivePod]) -> dict[_FitsAfterDeletion, LivePod]:
+        """Return one pod for each effect of a deletion, and note if a deletion may be in vain."""
+        pod_by_effect: dict[_FitsAfterDeletion, LivePod] = {}
+        is_first = equals[0].owner not in self._world.have_chosen_deletion
+        self._world.have_chosen_deletion.add(equals[0].owner)
+        compares_all = is_first or len(equals) <= MAX_EQUAL_PODS
+        rules = self._rules_if_no_node_fits if compares_all else None
+        compared = equals if compares_all else equals[:MAX_EQUAL_PODS]
+        for live in compared:
+            if node := self._world.cluster.nodes.get(live.node):
+                effect = self._cache.get(live.key) or self._fits_after_deletion(live)
+                if rules and effect.replacement and not rules.fits(node, removed=(live.view,)):
+                    effect = effect._replace(replacement=False)
+                pod_by_effect.setdefault(effect, live)
+        may_be_in_vain = any(any(fits.others) or not fits.replacement for fits in pod_by_effect)
+        if may_be_in_vain and (len(pod_by_effect) > 1 or self._have_unlike_nodes(compared)):
+            self._world.may_delete_in_vain.add(equals[0].owner)
+        return pod_by_effect
+
+    def _have_unlike_nodes(self, pods: Sequence[LivePod]) -> bool:
+        """Return whether the pods' nodes differ in their room, or in labels but the hostname."""
+        nodes = filter(None, (self._world.cache.node(live.node) for live in pods))
+        facts = (
+            (node.allocatable, node.requested, {**node.labels, HOSTNAME: ""}) for node in nodes
+        )
+        return any(one != other for one, other in pairwise(facts))
 
     @cached_property
     def _rules_if_no_node_fits(self) -> Rules | None:
