@@ -114,10 +114,15 @@ def _are_equal_and_empty(one: NodeView, other: NodeView) -> bool:
     """Return whether two nodes run only daemon pods, and differ only in their hostname."""
     return (
         all(len(node.pods) == len(node.daemon_pods) for node in (one, other))
-        and (one.allocatable, one.requested) == (other.allocatable, other.requested)
         and one.node.spec.taints == other.node.spec.taints
-        and {**one.labels, HOSTNAME: ""} == {**other.labels, HOSTNAME: ""}
+        and have_same_room_and_labels(one, other)
     )
+
+
+def have_same_room_and_labels(one: NodeView, other: NodeView) -> bool:
+    """Return whether two nodes have equal resources, requests and labels, but for the hostname."""
+    has_same_room = (one.allocatable, one.requested) == (other.allocatable, other.requested)
+    return has_same_room and {**one.labels, HOSTNAME: ""} == {**other.labels, HOSTNAME: ""}
 
 
 def work_to_place(pods: int, nodes: int) -> int:

@@ -15,18 +15,14 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
 from functools import cached_property
-from itertools import compress, islice, pairwise
+from itertools import compress, islice, pairwise, starmap
 from typing import Final, NamedTuple
 
 from kschedx.base.caching import LazyDict
 from kschedx.base.record import Record
 from kschedx.model.api.node import UNSCHEDULABLE
 from kschedx.model.cluster.scheduling.accounting import Amounts
-from kschedx.model.cluster.scheduling.placement import (
-    HOSTNAME,
-    RequiredNodeAffinity,
-    untolerated_taints,
-)
+from kschedx.model.cluster.scheduling.placement import RequiredNodeAffinity, untolerated_taints
 from kschedx.model.cluster.views.node_view import NodeView
 from kschedx.model.cluster.views.pod_view import PodView
 from kschedx.model.cluster.workloads.ownership import Owner
@@ -34,7 +30,7 @@ from kschedx.replay.engine.rules import Rules
 from kschedx.replay.engine.scheduler import Ability
 from kschedx.replay.simulate.live_pod import LivePod
 from kschedx.replay.simulate.orders import TieOrder
-from kschedx.replay.simulate.placing import find_node_with_alternatives
+from kschedx.replay.simulate.placing import find_node_with_alternatives, have_same_room_and_labels
 from kschedx.replay.simulate.world import World
 
 MAX_EQUAL_PODS: Final = 32
@@ -133,10 +129,7 @@ class DeletionOrder:
     def _have_unlike_nodes(self, pods: Sequence[LivePod]) -> bool:
         """Return whether the pods' nodes differ in their room, or in labels but the hostname."""
         nodes = filter(None, (self._world.cache.node(live.node) for live in pods))
-        facts = (
-            (node.allocatable, node.requested, {**node.labels, HOSTNAME: ""}) for node in nodes
-        )
-        return any(one != other for one, other in pairwise(facts))
+        return not all(starmap(have_same_room_and_labels, pairwise(nodes)))
 
     @cached_property
     def _rules_if_no_node_fits(self) -> Rules | None:
