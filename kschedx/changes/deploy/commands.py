@@ -257,6 +257,10 @@ class Command(Record, kw_only=True):
         place = ""
         if isinstance(named.kind, Kind) and named.kind.namespaced and not selection.all_namespaces:
             place = f" in namespace {self._namespace(named, server)}"
+        if selection.field_selector and not named.name:
+            has_labels = selection.label_selector is not EVERYTHING
+            selectors = "both selectors" if has_labels else "the field selector"
+            return f"no {named.kind.name}{place} matches {selectors}"
         if named.name or selection.label_selector is EVERYTHING:
             return f"there is no such {named.kind.name}{place}"
         return f"no {named.kind.name}{place} matches {selection.label_selector}"

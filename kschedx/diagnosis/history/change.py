@@ -132,5 +132,7 @@ def format_in_one_unit(resource: str, *quantities: Quantity) -> list[str]:
     first, *others = amounts
     unit = Unit.of(resource, first, others)
     texts = [unit.format_number(amount) for amount in amounts]
+    if any(amount and text == "0" for amount, text in zip(amounts, texts, strict=True)):
+        return list(map(str, quantities))  # a tiny amount is often a slip, such as 512m for 512Mi
     are_distinct = len(set(texts)) == len(texts)  # rounding may make two amounts look equal
     return texts if are_distinct else format_amounts(resource, *amounts)
