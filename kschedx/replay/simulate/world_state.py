@@ -84,7 +84,7 @@ class WorldState:
         self.choose = self.choices.choose
         """Function that takes a number of equally valid options, and returns the index of one."""
         self.has_left_out_choices = False
-        """Whether too many pods were Pending to offer each order that could matter as a choice."""
+        """Whether there were too many pods to offer each order that could matter as a choice."""
         self.event_queue = EventQueue(self.choices)
         """The events that are planned for later, such as the stop of a deleted pod."""
         self.scheduler_waits_for: Owner | None = None

@@ -16,10 +16,12 @@ CLOSED = {
 }
 
 
-def full_cluster(folder, replicas, spec_of_last_node, *others):
+def full_cluster(folder, replicas, spec_of_last_node, *others, label_of_last_node=""):
     """Each pod of web fills a node, and all have the same age."""
     nodes = [node(f"n{number:02}", "3") for number in range(replicas)]
     nodes[-1]["spec"] = spec_of_last_node
+    if label_of_last_node:
+        nodes[-1]["metadata"]["labels"]["rack"] = label_of_last_node
     names = [each["metadata"]["name"] for each in nodes]
     web = deployment("web", "3", *names, workload_spec=ONE_BY_ONE)
     for name, each in zip(names, web[2:], strict=True):
@@ -121,3 +123,20 @@ def test_a_series_of_deletions_may_leave_no_room(tmp_path, spare_cpu, verdict):
     _, screen = cluster.screen(f"try --no-fixes kubectl patch deploy/web -p '{json.dumps(patch)}'")
 
     assert screen.startswith(verdict)
+
+
+@pytest.mark.parametrize(
+    ("replicas", "cpu", "label", "is_doubted"),
+    [(4, "2", "b", False), (40, "2", "b", True), (40, "2", "", False), (40, "64", "b", False)],
+    ids=["all compared", "too many", "equal nodes", "no rival"],
+)
+def test_equal_pods_that_were_not_compared_are_a_doubt_if_a_pending_pod_competes(
+    tmp_path, replicas, cpu, label, is_doubted
+):
+    # The second rival still waits after the first deletion, which compares all pods.
+    rivals = pod("rival1", cpu), pod("rival2", cpu)
+    cluster = full_cluster(tmp_path, replicas, {}, *rivals, label_of_last_node=label)
+
+    report = cluster.report(SHRINK)
+
+    assert ("pods compete for room" in str(report["assessment"])) == is_doubted

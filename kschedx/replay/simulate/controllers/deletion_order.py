@@ -124,6 +124,9 @@ class DeletionOrder:
         may_be_in_vain = any(any(fits.others) or not fits.replacement for fits in pod_by_effect)
         if may_be_in_vain and (len(pod_by_effect) > 1 or self._have_unlike_nodes(compared)):
             self._world.may_delete_in_vain.add(equals[0].owner)
+        # A pod that was not compared may give a rival the only room that the replacement could use.
+        if not compares_all and self._other_pending and self._rules_if_no_node_fits:
+            self._world.has_left_out_choices |= self._have_unlike_nodes(equals)
         return pod_by_effect
 
     def _have_unlike_nodes(self, pods: Sequence[LivePod]) -> bool:
