@@ -55,7 +55,20 @@ _TOKEN_SHAPES: Final = {
     "Terraform Cloud": r"\w{14}\.atlasv1\.[\w~=.-]{30,}",
 }
 """Patterns for whole tokens, by vendor. Their prefixes alone could also begin an ordinary name."""
+_QUOTED_COMMANDS: Final = (
+    (r'exec: \\*"', r'\\*": '),  # runc
+    (r'": stat ', r": (?:no such file|not a directory|permission denied|file name too long)"),
+    (r"executable file `", r"` not found"),  # crun
+    (r"Exec lifecycle hook \(\[", r"\]\) for Container"),
+    (r"command '", r"' exited with"),
+    (r'command \\*"', r'\\*" timed out'),
+)
+"""What precedes and what follows a container's command in the error of a runtime or a kubelet."""
+_PROGRAM: Final = r"""[^\s"'`=\\\]]*"""
+"""Matches the first word of a command. In `PGPASSWORD=x psql`, that is the name of the variable."""
 _PATTERNS: Final = (
+    # What follows the first word of a quoted command.
+    *(rf"(?s)({start}{_PROGRAM}(?<!:)[\s=]).*?(?={end})" for start, end in _QUOTED_COMMANDS),
     # A private key in PEM format.
     r"(?i)()-----BEGIN[\w -]{0,100}PRIVATE KEY(?s:.*?)(?:-----END[A-Z ]{0,50}-----|$)",
     # The path of a chat webhook's URL.
@@ -103,6 +116,12 @@ _QUOTA: Final = rf"(?<=Quota '){GOOGLE_QUOTA}(?=' exceeded)|(?<=approved ){AZURE
 """Matches a quota's name in a cloud's error message. It may look like a key, but is not hidden."""
 
 
+def programs_quoted_in(message: str) -> set[str]:
+    """Return the first word of each command that a runtime or a kubelet quotes in a message."""
+    starts = "|".join(start for start, _ in _QUOTED_COMMANDS)
+    return set(re.findall(rf"(?:{starts})({_PROGRAM})", message))
+
+
 def _hide_if_random(match: re.Match[str]) -> str:
     """Return the replacement for a long word: hidden if it looks random, and else unchanged."""
     word = match[0]
@@ -120,7 +139,7 @@ def _hide_if_random(match: re.Match[str]) -> str:
 def without_credentials(message: str) -> str:
     """Return the message on one line, with its credentials replaced by "[hidden]".
 
-    Passwords, tokens, keys and URL query strings count as credentials.
+    Passwords, tokens, keys, URL query strings and the arguments of a quoted command count.
     """
     if len(message) > _MAX_CHARACTERS:
         message = message[:_MAX_CHARACTERS].rpartition(" ")[0]

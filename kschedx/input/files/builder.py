@@ -52,7 +52,7 @@ from kschedx.model.snapshot import kinds
 from kschedx.model.snapshot.admission.requirements import CONFIG_KINDS
 from kschedx.model.snapshot.custom_resources import CustomResource
 from kschedx.model.snapshot.events import with_relevant_events
-from kschedx.model.snapshot.kinds import Kind, is_waiting_bare_pod
+from kschedx.model.snapshot.kinds import Kind
 from kschedx.model.snapshot.managed_fields import MANAGED_FIELDS_SUMMARIZERS
 from kschedx.model.snapshot.other_objects import (
     is_custom,
@@ -60,6 +60,7 @@ from kschedx.model.snapshot.other_objects import (
     reduce_to_other_object,
     without_unrelated_custom_objects,
 )
+from kschedx.model.snapshot.quoted_commands import needs_original, with_commands_hidden
 from kschedx.model.snapshot.snapshot import Original, Snapshot, Source, decode_original, key_of
 
 _NEVER_REPORTED: Final = frozenset(("Secret", "ConfigMap"))
@@ -130,6 +131,8 @@ class SnapshotBuilder:
         """
         self.reads_link_ends = False
         """Whether to add the objects of `kinds.LINK_ENDS`, which only some commands need."""
+        self.pasted_commands: set[str] = set()
+        """The commands, arguments and variables in pasted text, which no message may show."""
         self.table_limit: ByteBudget | None = None
         """Size limit for expanding a PodTable or NodeTable into objects.
 
@@ -266,7 +269,7 @@ class SnapshotBuilder:
             )
         objects[key] = item
         self._sources[type_and_key] = source
-        if self._keeps_whole(kind) or (original and is_waiting_bare_pod(item)):
+        if self._keeps_whole(kind) or (original and needs_original(item)):
             # An earlier original would belong to the object that was just replaced.
             self._originals.pop(type_and_key, None)
             if not self._in_saved_list:
@@ -494,6 +497,7 @@ class SnapshotBuilder:
         )
         # Custom resources that turn out to own nothing and report nothing count as skipped.
         snapshot, unrelated = without_unrelated_custom_objects(with_relevant_events(snapshot))
+        snapshot = with_commands_hidden(snapshot, self.pasted_commands)
         for item in unrelated:
             group, kind_name, _ = item.identity
             # A kind with a type of its own was read as well, so it is not skipped.

@@ -71,9 +71,10 @@ from kschedx.model.api.optional import DEVICE_TAINT_RULE
 from kschedx.model.api.other_object import OtherObject
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.webhooks import ValidatingAdmissionPolicy, ValidatingAdmissionPolicyBinding
-from kschedx.model.snapshot.kinds import Kind, is_waiting_bare_pod
+from kschedx.model.snapshot.kinds import Kind
 from kschedx.model.snapshot.managed_fields import MANAGED_FIELDS_SUMMARIZERS
 from kschedx.model.snapshot.other_objects import reduce_to_other_object
+from kschedx.model.snapshot.quoted_commands import needs_original
 from kschedx.model.snapshot.snapshot import Original, key_of
 
 ESSENTIAL_KINDS: Final[tuple[type[Object], ...]] = (Pod, Node)
@@ -519,9 +520,9 @@ class Lister(RetryingReader):
                     strict=False,
                 )
             )
-        if kind.is_kept_whole or any(map(is_waiting_bare_pod, items)):
+        if kind.is_kept_whole or any(map(needs_original, items)):
             for key, item, raw in zip(keys, items, _decode_raw_page(body).items, strict=True):
-                if kind.is_kept_whole or is_waiting_bare_pod(item):
+                if kind.is_kept_whole or needs_original(item):
                     self.originals[kind.type, key] = bytes(raw)
         return page.metadata, dict(zip(keys, items, strict=True))
 

@@ -50,6 +50,7 @@ from kschedx.model.api.workloads.deployment import Deployment
 from kschedx.model.api.workloads.job import CronJob
 from kschedx.model.ecosystem.drift import DRIFT_RULES
 from kschedx.model.snapshot import kinds
+from kschedx.model.snapshot.quoted_commands import with_commands_hidden
 from kschedx.model.snapshot.snapshot import Snapshot
 
 _MAX_KINDS_NAMED: Final = 3
@@ -128,7 +129,7 @@ def read_cluster(  # noqa: PLR0913 - what a command needs of the cluster
         snapshot = with_creation_failures(snapshot, lister)
     else:
         snapshot = with_events_and_owners(snapshot, lister, events)
-    snapshot = _with_gitops_applications(snapshot, lister)
+    snapshot = with_commands_hidden(_with_gitops_applications(snapshot, lister))
     return replace(snapshot, is_from_api_server=True, failed_reads=lister.failed_reads)
 
 

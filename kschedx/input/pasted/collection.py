@@ -25,6 +25,7 @@ from kschedx.base.words import format_count, join_few_names, join_names, printab
 from kschedx.input.files.builder import SnapshotBuilder
 from kschedx.input.files.sources import Document
 from kschedx.input.pasted import inference, scraps
+from kschedx.input.pasted.commands_of_containers import given_to_containers
 from kschedx.input.pasted.described import GARBLED, LOST_INDENTATION, Draft, Key
 from kschedx.input.pasted.events import FAILED_SCHEDULING, EventRow
 from kschedx.input.pasted.joining import REPLICATION_CONTROLLER, Joiner
@@ -94,7 +95,9 @@ class PastedTexts:
 
         YAML and JSON inside the text are passed to `read_data` at once.
         """
-        scanner = scraps.Scanner(document.content.decode())
+        text = document.content.decode()
+        self._builder.pasted_commands.update(given_to_containers(text))
+        scanner = scraps.Scanner(text)
         new_scraps = list(scanner.scraps())
         if all(scrap.form in (scraps.OTHER, scraps.EMPTY) for scrap in new_scraps):
             return False
