@@ -118,7 +118,7 @@ def advise(search: FixSearch) -> Fixes:
 
 
 def _has_limited_rights(snapshot: Snapshot) -> bool:
-    return snapshot.lacks_rest_of_cluster or Node.kind_name in snapshot.unreadable_kinds
+    return snapshot.lacks_rest_of_cluster or snapshot.coverage.is_unreadable(Node.kind_name)
 
 
 def _may_evict(fix: Fix) -> bool:

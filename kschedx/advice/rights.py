@@ -82,7 +82,7 @@ def _with_ask_row(fix: Fix, namespaces: Collection[str], snapshot: Snapshot) -> 
 def _who_else_may_run(call: Call, snapshot: Snapshot) -> str:
     """Return whom to ask if the cluster says that the user may not make a call; otherwise ""."""
     named = (name for option, name in pairwise(call.arguments) if option == "-n")
-    namespace = next(named, snapshot.sole_namespace)
+    namespace = next(named, snapshot.coverage.sole_namespace)
     if not (snapshot.find_rights and namespace and _is_write(call)):
         return ""
     rights = snapshot.find_rights(namespace)

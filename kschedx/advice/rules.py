@@ -125,7 +125,7 @@ def _helps_only_some(candidate: Fix, problem: Problem, others: Sequence[Fix]) ->
 def _depends_on_unknown_field(candidate: Fix, problem: Problem) -> bool:
     """Return whether a field that the input lacks could keep the candidate from working."""
     evidence = None if problem.is_predicted else problem.evidence
-    if evidence is None or not evidence.snapshot.unknown_fields:
+    if evidence is None or not evidence.snapshot.coverage.has_excerpts:
         return False
     return not is_certain(candidate, evidence)
 

@@ -11,10 +11,11 @@ from functools import partial
 from typing import Any, Final
 
 from kschedx.answers.question.failed_reads import require_reads_for_any_question
+from kschedx.answers.question.needed_configs import with_required_configs
 from kschedx.answers.question.setup import Setup
 from kschedx.base.errors import EXIT_INTERNAL_ERROR, KschedxError
 from kschedx.base.lazy_regex import lazy_compile
-from kschedx.base.record import Record, replace
+from kschedx.base.record import Record
 from kschedx.base.words import OnProgress, no_progress
 from kschedx.diagnosis.reported.agreement import (
     AgreementStatus,
@@ -90,6 +91,7 @@ def take_snapshot(  # noqa: PLR0913 - the options of the command
     if setup.read_link_ends is not None:
         snapshot = setup.read_link_ends(snapshot, list(_link_ends_to_save(snapshot)))
         require_reads_for_any_question(snapshot)
+    snapshot = with_required_configs(snapshot, setup)
     replayed_count = 0
     dropped_count = 0
     with_tables = not plain and len(snapshot.all(Pod)) > LARGE_PODS
@@ -113,8 +115,7 @@ def take_snapshot(  # noqa: PLR0913 - the options of the command
         saved = with_template_facts(saved, snapshot, with_messages=with_messages)
         saved = with_revisions_saved(with_unread_fields_saved(saved, snapshot), snapshot)
         saved = with_history(with_links_saved(saved, snapshot), snapshot)
-        unread_custom_kinds = frozenset(filter(_CUSTOM_KIND.fullmatch, snapshot.unreadable_kinds))
-        saved = replace(saved, unreadable_kinds=unread_custom_kinds | saved.unreadable_kinds)
+        saved = saved.with_unreadable(*filter(_CUSTOM_KIND.fullmatch, snapshot.coverage.unreadable))
         saved = with_short_digests(saved) if with_tables else saved
         content = encode_snapshot(saved, with_tables=with_tables)
     build_report = partial(
@@ -127,23 +128,23 @@ def take_snapshot(  # noqa: PLR0913 - the options of the command
             for kind in kinds.SAVED
             if saved.objects.get(kind.type)
         },
-        complete=saved.complete,
-        unread=tuple(sorted(saved.unreadable_kinds)),
+        complete=saved.coverage.is_of_whole_cluster,
+        unread=tuple(saved.coverage.unreadable),
         redacted=redact,
         tables=with_tables,
         replayed=replayed_count,
         dropped_messages=dropped_count,
         notes=snapshot.notes,
-        namespaces=saved.only_namespaces,
+        namespaces=saved.coverage.covered_namespaces,
     )
     return TakenSnapshot(content, build_report)
 
 
 def _link_ends_to_save(snapshot: Snapshot) -> Iterator[WantedKind]:
     """Yield the kinds at the ends of links, except the custom ones that are not installed."""
-    namespaces = snapshot.only_namespaces
+    namespaces = snapshot.coverage.covered_namespaces
     for kind in kinds.LISTED_LINK_ENDS:
-        if kind.name in snapshot.unrequested_kinds:
+        if snapshot.coverage.is_unasked(kind.name):
             yield WantedKind(kind, namespaces, is_needed_everywhere=not namespaces)
 
 

@@ -155,7 +155,7 @@ class Evidence(Record, dict=True):
     @property
     def lacks_nodes_or_pods(self) -> bool:
         """Whether no replay can show free room, as for a user who may read only one namespace."""
-        return self.cluster.lacks_nodes or self.snapshot.lacks_pods
+        return self.cluster.lacks_nodes or self.snapshot.coverage.lacks_pods
 
     @property
     def start_progress(self) -> StartProgress | None:

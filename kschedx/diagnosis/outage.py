@@ -27,7 +27,7 @@ def down_workload(evidence: Evidence) -> ObjectName | None:
         return None
 
     # Only a complete and unchanged picture of the real cluster can show that no pod serves.
-    is_incomplete = snapshot.lacks_pods or snapshot.unknown_fields
+    is_incomplete = snapshot.coverage.lacks_pods or snapshot.coverage.has_excerpts
     is_hypothetical = snapshot.has_what_if_changes or evidence.is_from_unapplied_manifest
     if is_incomplete or is_hypothetical or not snapshot.was_read(Pod, workload.namespace):
         return None

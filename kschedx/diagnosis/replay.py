@@ -133,7 +133,7 @@ def _attempt_without_nodes(view: PodView, cluster: ClusterView, scheduler: Sched
     untried = Attempt(view, scheduler.name)
     snapshot = cluster.snapshot
     knows_claims = snapshot.was_read(PersistentVolumeClaim, view.namespace)
-    if snapshot.unknown_fields or not (knows_claims and named_claims(view.pod.spec)):
+    if snapshot.coverage.has_excerpts or not (knows_claims and named_claims(view.pod.spec)):
         return untried
     # The scheduler looks for the claims before it checks a node, but only if there is some node.
     with_node = cluster.with_objects([Node(metadata=ObjectMeta("any"))])
@@ -225,7 +225,7 @@ def _with_drift(
     def unknown_because(why: str) -> Placement:
         return replace(placement, drift_unknown=why)
 
-    if cluster.snapshot.unknown_fields:
+    if cluster.snapshot.coverage.has_excerpts:
         return unknown_because("the input lacks fields that decide it")
     if scheduler is None:
         return unknown_because("it is only checked if the pod is named")

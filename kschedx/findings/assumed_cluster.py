@@ -48,6 +48,7 @@ from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.cluster.workloads.ownership import templates_of
 from kschedx.model.ecosystem.deploy_tools import RELEASE_NAME
 from kschedx.model.snapshot import kinds
+from kschedx.model.snapshot.coverage import InputCoverage
 from kschedx.model.snapshot.snapshot import Snapshot, key_of, with_annotation
 from kschedx.replay.simulate.control_plane import ControlPlane
 from kschedx.replay.simulate.controllers.persistent_volumes import bind_immediate_claims
@@ -63,9 +64,7 @@ _UNKNOWN_KINDS: Final = frozenset(
 def assumed_cluster(change: ManifestChange, nodes: int) -> Snapshot:
     """Return a cluster that has all that the manifests need, with `nodes` nodes in each pool."""
     empty = Snapshot(
-        complete=True,
-        unrequested_kinds=_UNKNOWN_KINDS,
-        may_lack_fields=True,
+        coverage=InputCoverage.of_invented_cluster(_UNKNOWN_KINDS),
         is_invented=True,
         assumed_pool_size=nodes,
     )
@@ -185,7 +184,7 @@ def with_base_installed(
     }
     after = replace(
         applied.after,
-        unreadable_kinds=cluster.unreadable_kinds,
+        coverage=cluster.coverage,
         sources={**applied.after.sources, **claim_sources},
     )
     # The simulation takes only the limits from autoscalers, but their links need all of them.

@@ -499,7 +499,7 @@ def _errors_on_top_of_base(
     not_running = {finding.object for finding in findings if finding.topic.prevents_scheduling}
     created: dict[ObjectName, Target] = {}
     for target in applied_base.targets:
-        is_missing = target.before is None and target.replaced_object is None
+        is_missing = target.stored is None and target.replaced_object is None
         # A Job that deletes itself is missing because it has run, not because the snapshot is old.
         if is_missing and seconds_until_deleted(target.shown_name, change.base) is None:
             created[target.shown_name] = target

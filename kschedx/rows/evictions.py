@@ -104,7 +104,7 @@ def _doubt_rows(outcome: Outcome, naming: Naming) -> Iterator[Row]:
 def priority_rows(outcome: Outcome, naming: Naming) -> Iterator[Row]:
     """Yield the priority of the preempted pods, if it is known."""
     victims = outcome.preemptions.victims_by_order
-    if victims.pods and PRIORITY not in naming.cluster.snapshot.unknown_fields_in(Pod):
+    if victims.pods and PRIORITY not in naming.cluster.snapshot.coverage.unknown_fields_in(Pod):
         priorities = {lost.highest_priority for lost in victims.by_workload().values()}
         have = inflect(victims.count.max, "pod has", "pods have")
         at_most = " at most" if len(priorities) > 1 else ""

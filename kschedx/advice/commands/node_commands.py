@@ -31,6 +31,7 @@ from kschedx.advice.kubectl.pool_growth import PoolResize
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
 from kschedx.base.words import format_count, inflect, join_all
+from kschedx.model.api.node import Node
 from kschedx.model.cluster.scheduling.placement import ZONE
 from kschedx.model.cluster.wording.command_line import (
     CommandLine,
@@ -184,7 +185,7 @@ def _new_size(pool: CloudPool, growth: PoolResize, count: int, scope: FixScope) 
     Return None if its present size is not certain, as when the input may lack nodes. A wrong number
     could shrink the pool.
     """
-    if not scope.cluster.snapshot.complete:
+    if not scope.cluster.snapshot.coverage.has_all(Node.kind_name):
         return None
     if not pool.kind.show_sizes_command:
         return growth.size

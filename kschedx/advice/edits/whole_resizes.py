@@ -66,7 +66,7 @@ def _whole_resize(
     if growth.only_raises_maximum(needs_higher_minimum=first.needs_higher_minimum):
         return None  # the autoscaler then adds no more nodes than the pods need
     size = growth.size
-    if not (growth.group or cluster.snapshot.complete):
+    if not (growth.group or cluster.snapshot.coverage.has_all(Node.kind_name)):
         # A zone may only seem smaller because the input lacks nodes, so the largest grows too.
         in_each_zone = -(-needed.total() // len(sizes))
         in_one_zone = max((count for zone, count in needed.items() if zone), default=0)

@@ -186,7 +186,7 @@ def _search_for_refused_pods(facts: PodsNotCreated, _: OriginCache) -> FixSearch
     assert target.workload is not None
     owner = reporting_workload_of(target, applied.before)
     snapshot = applied.after
-    if target.before is None:
+    if target.stored is None:
         # The workload is new, so the user makes the fix before it has any pod or ReplicaSet.
         created = *pods_of(snapshot, target.workload), *replica_sets_of(snapshot, target.workload)
         for item in created:

@@ -195,7 +195,7 @@ def _workload_in_cluster(target: Target, applied: SimulatedApply) -> Workload | 
     if name.kind == CronJob.kind_name:
         cron_job = applied.before.get(CronJob, f"{name.namespace}/{name.name}")
         return cron_job.next_run() if cron_job else None
-    return target.before if isinstance(target.before, Workload) else None
+    return target.stored if isinstance(target.stored, Workload) else None
 
 
 def scope_for_target(scope: FixScope, target: Target, applied: SimulatedApply) -> FixScope:

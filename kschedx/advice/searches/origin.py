@@ -183,9 +183,9 @@ def _with_present_ready_count(fix: Fix, name: ObjectName, applied: SimulatedAppl
     """
     target = applied.targets_by_name.get(name)
     outcome = fix.outcome
-    if outcome is None or target is None or not isinstance(target.before, Workload):
+    if outcome is None or target is None or not isinstance(target.stored, Workload):
         return fix
-    ready_now = sum(pod.ready for pod in pods_of(applied.before, target.before))
+    ready_now = sum(pod.ready for pod in pods_of(applied.before, target.stored))
     if outcome.own_effect.before > ready_now:
         own_effect = replace(outcome.own_effect.dropping_to(ready_now), before=ready_now)
         outcome = replace(outcome, own_effect=own_effect)

@@ -163,7 +163,7 @@ class PodSearch(FixSearch):
                 yield from (fix for fix in follow_ups if fix.edits[0] not in candidate.edits)
 
         # Fields that the snapshot lacks may leave the fixes in doubt.
-        if self.evidence.snapshot.unknown_fields and (allowed or can_search_edits(search)):
+        if self.evidence.snapshot.coverage.has_excerpts and (allowed or can_search_edits(search)):
             simulated = list(map(self._context.price_fix, allowed))
             yield from map(Fix.of_manual_step, steps_for_incomplete_input(simulated, self.evidence))
 

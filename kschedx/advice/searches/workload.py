@@ -89,7 +89,7 @@ class WorkloadSearch(FixSearch):
         change = culprit and culprit.reported_parts and self.investigation.obstacle_search.change
         if change:
             return self._with_untested_ways_back(candidates, change.workload)
-        if snapshot.unknown_fields and candidates != manual:
+        if snapshot.coverage.has_excerpts and candidates != manual:
             # Fields that the snapshot lacks could defeat any simulated fix. So offer only the
             # manual steps, and ask the user to save the complete objects.
             return [*manual, Fix.of_manual_step(save_objects_step(snapshot))]

@@ -32,7 +32,11 @@ class InCluster(FixContext):
     def assess(self, fix: Fix) -> Fix:
         # A follow-up works only after the fix before it, and pasted output has no controllers.
         stands_alone = fix.is_simulated and fix.relation is not Relation.FOLLOW_UP
-        if self.outcomes is None or not stands_alone or self.scope.cluster.snapshot.unknown_fields:
+        if (
+            self.outcomes is None
+            or not stands_alone
+            or self.scope.cluster.snapshot.coverage.has_excerpts
+        ):
             return fix
         tested = self.outcomes.assessed(fix, self.scope.pod)
         outcome = tested.outcome

@@ -204,9 +204,9 @@ def _policies_for_manifests(script: Script, snapshot: Snapshot) -> WantedKind | 
         if named.kind.name.partition(".")[0] in _NEED_POLICIES
     }
     kind = LINK_END_BY_NAME["NetworkPolicy"]
-    if not namespaces or kind.name not in snapshot.unrequested_kinds - snapshot.unreadable_kinds:
+    if not namespaces or not snapshot.coverage.is_unasked(kind.name):
         return None
-    readable = sorted(filter(snapshot.covers, namespaces))
+    readable = sorted(filter(snapshot.coverage.covers, namespaces))
     unread = [name for name in readable if not snapshot.was_read(kind.type, name)]
     return WantedKind(kind, unread, is_needed_everywhere=False) if unread else None
 

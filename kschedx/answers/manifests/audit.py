@@ -27,6 +27,7 @@ from kschedx.answers.question.needed_configs import (
     NeededConfigs,
     assumed_from_file,
     is_file_input,
+    lacks_names_of_configs,
     look_up_for_workloads,
 )
 from kschedx.answers.question.setup import Setup, control_plane_of
@@ -36,14 +37,20 @@ from kschedx.answers.rollouts.upgrade_list import (
     find_unchecked_workloads,
 )
 from kschedx.base.record import replace
+from kschedx.base.words import inflect, join_few_names
 from kschedx.changes.deploy.target import SAME, Target
+from kschedx.changes.detection.audit.next_pods import idle_targets
 from kschedx.changes.detection.audit.rollouts import doubt_about_rollout
 from kschedx.changes.detection.audit.scope import AuditScope
-from kschedx.changes.detection.audit.unread_input import ROUTE_KINDS, doubts_about_input
+from kschedx.changes.detection.audit.unread_input import (
+    ROUTE_KINDS,
+    doubt_about_configs,
+    doubts_about_input,
+)
 from kschedx.changes.detection.detectors.table import find_issues
 from kschedx.changes.detection.result import AssessmentOptions, ChangeResult
 from kschedx.changes.scenarios.rollout.change import rollables
-from kschedx.changes.verdicts.risk import Issue, RiskCode, attribute_to_object
+from kschedx.changes.verdicts.risk import Doubt, Issue, RiskCode, attribute_to_object
 from kschedx.findings.findings import Finding, Severity, worse_than
 from kschedx.findings.rules import finding_of, group_by_origin, outcome_of
 from kschedx.findings.settings import CheckSettings
@@ -53,7 +60,7 @@ from kschedx.model.api.node import Node
 from kschedx.model.api.policy import PodDisruptionBudget
 from kschedx.model.api.workloads.job import CronJob
 from kschedx.model.api.workloads.workload import runs_on_schedule
-from kschedx.model.cluster.status.missing_facts import require_namespace_read
+from kschedx.model.cluster.status.missing_facts import LACKS_UNNAMED_CONFIG, require_namespace_read
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.cluster.workloads.ownership import unread_owner, unread_workloads
 from kschedx.model.snapshot.kinds import LINK_END_BY_NAME
@@ -94,11 +101,9 @@ def audit_cluster(  # noqa: PLR0913
         snapshot = _with_routes(snapshot, scope, setup)
     workloads = _audited_workloads(snapshot, scope)
     snapshot, unread_configs = look_up_for_workloads(workloads, snapshot, setup)
-    if is_file_input(snapshot, setup):
-        needed = NeededConfigs.of(((item, item) for item in workloads), snapshot)
-        unread_configs = assumed_from_file(needed, snapshot)
+    unseen_configs = list(_doubts_about_configs(workloads, snapshot, scope, setup))
 
-    audit = _assess(snapshot, scope, setup)
+    audit = _assess(snapshot, scope, setup, unseen_configs)
     found = [finding_of(*group) for group in group_by_origin(_with_origins(audit, scope))]
     if scope.objects is None:
         require_reads_for_findings(snapshot, found)
@@ -107,7 +112,8 @@ def audit_cluster(  # noqa: PLR0913
     reported = list(_with_fixes(reported, audit, max_fixed_problems))
 
     cron_jobs = (ObjectName.of(item) for item in workloads if runs_on_schedule(item))
-    names = sorted((*(target.shown_name for target in audit.targets), *cron_jobs))
+    idle = [target.shown_name for target in idle_targets(audit)]
+    names = sorted({*(target.shown_name for target in audit.targets), *cron_jobs}.difference(idle))
     apply = CheckedApply(
         scheduler=setup.scheduler.name,
         version_assumed=setup.version_assumed,
@@ -129,17 +135,24 @@ def audit_cluster(  # noqa: PLR0913
     limits = (*snapshot.warnings, *setup.scheduler.doubts)
     # Only an OK could be taken to promise that each drain completes.
     on_drains = (_LIMIT_OF_DRAINS,) if audit.options.also_tested_budgets else ()
-    notes = CheckNotes(limits, (*limits, *on_drains), skipped=(), additions=())
+    on_idle = (_describe_idle(idle),) if idle else ()
+    notes = CheckNotes(limits, (*limits, *on_idle, *on_drains), skipped=(), additions=())
     accepted_count = len(enabled) - len(reported)
     doubts = doubts_left_out(enabled, reported)
     return CheckResult(tuple(reported), accepted_count, apply, notes, accepted_doubts=doubts)
+
+
+def _describe_idle(names: Sequence[ObjectName]) -> str:
+    verb = inflect(len(names), "wants no pods, and is", "want no pods, and are")
+    shown = join_few_names(list(map(str, names)))
+    return f"{shown} {verb} not counted"
 
 
 def _with_routes(snapshot: Snapshot, scope: AuditScope, setup: Setup) -> Snapshot:
     """Return the snapshot with the routes, which a live cluster lists only on demand."""
     kinds = [LINK_END_BY_NAME[kind.kind_name] for kind in ROUTE_KINDS]
     if setup.read_link_ends is not None:
-        namespaces = (scope.namespace,) if scope.namespace else snapshot.only_namespaces
+        namespaces = (scope.namespace,) if scope.namespace else snapshot.coverage.covered_namespaces
         wanted = [WantedKind(kind, namespaces, not namespaces) for kind in kinds]
         snapshot = setup.read_link_ends(snapshot, wanted)
     require_reads_of_kinds(snapshot, [kind.name for kind in kinds])
@@ -159,10 +172,30 @@ def _audited_budgets(snapshot: Snapshot, scope: AuditScope) -> set[str]:
     return {key for key, budget in budgets.items() if scope.covers(ObjectName.of(budget))}
 
 
-def _assess(snapshot: Snapshot, scope: AuditScope, setup: Setup) -> ChangeResult:
+def _doubts_about_configs(
+    workloads: Sequence[Object], snapshot: Snapshot, scope: AuditScope, setup: Setup
+) -> Iterator[Doubt]:
+    """Yield a doubt if a file does not show that the required ConfigMaps and Secrets exist."""
+    if any(snapshot.coverage.lacks_unnamed_config(item.namespace) for item in workloads):
+        yield doubt_about_configs(LACKS_UNNAMED_CONFIG, snapshot, scope)
+    elif is_file_input(snapshot, setup):
+        needed = NeededConfigs.of(((item, item) for item in workloads), snapshot)
+        if unseen := [str(each.object) for each in assumed_from_file(needed, snapshot)]:
+            why = f"the input does not show whether {join_few_names(unseen)} still "
+            yield doubt_about_configs(
+                why + inflect(len(unseen), "exists", "exist"), snapshot, scope
+            )
+        elif lacks_names_of_configs(workloads, snapshot):
+            why = "the input lacks the names of the required ConfigMaps and Secrets"
+            yield doubt_about_configs(why, snapshot, scope)
+
+
+def _assess(
+    snapshot: Snapshot, scope: AuditScope, setup: Setup, on_input: Sequence[Doubt]
+) -> ChangeResult:
     """Return the result of the change that does nothing, with the workloads as its targets.
 
-    The next run of a CronJob is tested without a target.
+    The next run of a CronJob is tested without a target. `on_input` has doubts that are known.
     """
     run = PlainChange(control_plane_of(setup, snapshot), snapshot, Change(())).simulate()
     state = run.world.initial
@@ -184,7 +217,7 @@ def _assess(snapshot: Snapshot, scope: AuditScope, setup: Setup) -> ChangeResult
         [run],
         effects=(),
         targets=[target for target in targets if scope.covers(target.shown_name)],
-        issues_of_parts=[*doubts_about_input(snapshot, scope), *doubts],
+        issues_of_parts=[*doubts_about_input(snapshot, scope), *on_input, *doubts],
     )
 
 

@@ -58,7 +58,7 @@ def outlook_of(name: ObjectName, snapshot: Snapshot, setup: Setup, *, with_fixes
 
 def _why_not_auditable(snapshot: Snapshot, setup: Setup) -> str:
     """Return why no future pod can be simulated; "" if one can."""
-    if snapshot.unknown_fields:  # as in pasted text
+    if snapshot.coverage.has_excerpts:  # as in pasted text
         return "the input lacks fields that a simulation needs"
     if Ability.SIMULATE not in setup.scheduler.abilities:
         return f"{setup.scheduler.name} cannot be simulated"

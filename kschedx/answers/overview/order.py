@@ -184,7 +184,7 @@ class _Ranking:
     def _down_services(self, owners: Iterable[ObjectName]) -> tuple[ObjectName, ...]:
         """Return the services among `owners` that are known to have no Ready pod."""
         # Partial input, such as pasted text, may simply lack the Ready pods.
-        if self._snapshot.unknown_fields:
+        if self._snapshot.coverage.has_excerpts:
             return ()
         down = []
         for owner in owners:

@@ -85,7 +85,7 @@ def _with_remedy(row: OverviewRow, replays: AllReplays) -> OverviewRow:
         return row
     explanation = row.explanations[0]
     pods = pods_of_row(row, replays.snapshot)
-    if not explanation.was_replayed and replays.snapshot.unknown_fields:
+    if not explanation.was_replayed and replays.snapshot.coverage.has_excerpts:
         # Partial input, such as pasted text, allows no simulation. Only manual advice is possible.
         investigation = investigate(replays.for_pod(pods[0]).evidence(pods[0]))
         manual_steps = Proposals(investigation).manual_steps

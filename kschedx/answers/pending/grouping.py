@@ -58,9 +58,9 @@ def group_pods(
     explanations = sorted((build() for build in builders.values()), key=_worst_first)
     notes = list(dict.fromkeys(_sampling_notes(member.outline for member in pods)))
     snapshot = replays.snapshot
-    if pods and Node.__name__ in snapshot.unreadable_kinds:
+    if pods and snapshot.coverage.is_unreadable(Node.__name__):
         # If only some namespaces were read, the last line of a screen says that. JSON has none.
-        is_detail = bool(snapshot.only_namespaces)
+        is_detail = bool(snapshot.coverage.covered_namespaces)
         notes.insert(0, Row(Label.UNSURE, _MISSING_RIGHTS_NOTE, is_detail=is_detail))
     return PodGroups(
         tuple(explanations),

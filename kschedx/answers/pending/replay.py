@@ -151,7 +151,7 @@ class Replay:
             evidence = replace(evidence, is_explained_in_full=True)
             if evidence.replay_autoscaler:  # The autoscaler is replayed for this pod.
                 evidence = replace(evidence, autoscaler=autoscaler)
-        if not self.snapshot.unknown_fields:
+        if not self.snapshot.coverage.has_excerpts:
             return evidence
         from kschedx.answers.pending.unknown_fields import drop_unproven_results
 
@@ -286,7 +286,7 @@ def pods_in(snapshot: Snapshot, namespace: str | None) -> tuple[str | None, list
     A question about all namespaces covers only one if the pods of the others could not be read.
     """
     require_namespace_read(snapshot, namespace)
-    namespace = namespace or snapshot.sole_namespace
+    namespace = namespace or snapshot.coverage.sole_namespace
     pods = snapshot.all(Pod).values()
     return namespace, [pod for pod in pods if namespace in (None, pod.namespace)]
 

@@ -281,7 +281,9 @@ def _investigate_unused_claim(subject: Subject, replays: AllReplays) -> Investig
     snapshot = replays.snapshot
     # With WaitForFirstConsumer, an unused claim is meant to stay unbound. But if the input lacks
     # some pods, an event on provisioning shows that one of them has asked for the volume.
-    is_asked_for = snapshot.lacks_pods and latest_event(snapshot, claim, *_PROVISIONING_REASONS)
+    is_asked_for = snapshot.coverage.lacks_pods and latest_event(
+        snapshot, claim, *_PROVISIONING_REASONS
+    )
     if claim.status.phase == "Bound" or (waits_for_first_pod(claim, snapshot) and not is_asked_for):
         return None
     from kschedx.diagnosis.diagnoses.scheduler.not_replayed import shown_state
@@ -304,7 +306,7 @@ def _investigate_unused_claim(subject: Subject, replays: AllReplays) -> Investig
         and investigation.decisive_lead is None
     )
     diagnosis = reported_diagnosis(investigation, state="would keep a pod Pending")
-    if not replays.snapshot.lacks_pods:
+    if not replays.snapshot.coverage.lacks_pods:
         diagnosis = diagnosis.with_rows(Row(Label.FOUND, "no pod uses the claim"))
     return InvestigatedSubject(
         subject.state, diagnosis, _manual_fixes(investigation), is_fault=not is_young
@@ -339,7 +341,7 @@ def held_up_workloads(
     for workload, pods, state in troubled:
         subject = Subject(workload, pods, state)
         now = _investigate_present_state(subject, replays)
-        if replays.snapshot.lacks_pods:
+        if replays.snapshot.coverage.lacks_pods:
             from kschedx.diagnosis.diagnoses.workloads.states import count_unseen_pods
 
             # The workload's status may count pods that the input does not have.

@@ -110,7 +110,9 @@ def _find_gap(evidence: Evidence) -> InputGap | None:
     # A pod with a nominated node may be waiting for the victims of its preemption to terminate. If
     # other pods or their states are unknown, finding no such victim proves nothing.
     nominated_node = pod.status.nominated_node_name
-    lacks_pod_states = unknown.PHASE in snapshot.unknown_fields_in(Pod) or snapshot.lacks_pods
+    lacks_pod_states = (
+        unknown.PHASE in snapshot.coverage.unknown_fields_in(Pod) or snapshot.coverage.lacks_pods
+    )
     if (
         nominated_node
         and lacks_pod_states
@@ -210,7 +212,7 @@ def _gap_in_storage_or_workload(code: str, evidence: Evidence) -> InputGap | Non
         for claim in unbound_claims
     ):
         return InputGap.of(("what the claim requests",), "pvc,pv,sc")
-    if code.startswith("storage-") and snapshot.unknown_fields_in(CSIStorageCapacity):
+    if code.startswith("storage-") and snapshot.coverage.unknown_fields_in(CSIStorageCapacity):
         return InputGap.of(("the nodes of the storage capacities",), "csistoragecapacities")
     if code == "outdated-node-rule" or _may_be_outdated(pod, snapshot):
         return InputGap.of(("the revisions of the pod's workload",), "rc,sts,ds,pods")

@@ -113,7 +113,10 @@ class _Verifier:
             version := self._setup.server_release.unsupported_version
         ):
             return _not_comparable(f"the same reasons, in the wording of {version}")
-        if agreement.status is AgreementStatus.DIFFERS and self.cluster.snapshot.lacks_pods:
+        if (
+            agreement.status is AgreementStatus.DIFFERS
+            and self.cluster.snapshot.coverage.lacks_pods
+        ):
             return _not_comparable("the pods of other namespaces were not read")
         return agreement, attempt.message
 

@@ -152,7 +152,7 @@ def why(
     overview = _overview_of(parts, replays)
     is_overview = overview and isinstance(parts.target, AllPods)
     # `unknown_fields` has the fields that the input lacks, as in pasted `kubectl describe` text.
-    if not (question.with_fixes and is_overview) or snapshot.unknown_fields:
+    if not (question.with_fixes and is_overview) or snapshot.coverage.has_excerpts:
         parts = _with_fix_for_remaining_pods(parts, overview, question, replays)
         return why_report(parts, overview, all_notes(parts, replays), setup.what_if_effects)
     from kschedx.answers.overview.fixes import overview_report_with_fixes
@@ -246,7 +246,7 @@ def _preview(groups: PodGroups, target: OneObject, replays: AllReplays) -> WhyRe
 def _explain_question(question: WhyQuestion, replays: AllReplays) -> WhyParts:
     """Explain the target. For pasted output of kubectl, infer the target if there is none."""
     snapshot = replays.snapshot
-    is_pasted_text = bool(snapshot.unknown_fields)
+    is_pasted_text = snapshot.coverage.has_excerpts
     is_open_question = question.target is None and question.selector.empty
     if not (is_pasted_text and is_open_question):
         return _with_deleted_pods(_explain_target(question, replays), question, snapshot)
@@ -455,8 +455,8 @@ def _explain_all_pending(
         label_clause = "" if question.selector.empty else " with these labels"
         namespace_clause = "" if namespace is None else f" in {asked}"
         notes += (Row(Label.FOUND, f"no pods{label_clause} were found{namespace_clause}"),)
-    if (
-        Node.__name__ in snapshot.unreadable_kinds
+    if snapshot.coverage.is_unreadable(
+        Node.__name__
     ):  # Keep the note on the missing rights to list nodes.
         notes += groups.notes
     namespace_object = snapshot.get(Namespace, namespace or "")
@@ -486,7 +486,7 @@ def _explain_all_pending(
         namespace=namespace or "",
         notes=notes,
         is_empty=is_empty,
-        lacks_pods=snapshot.lacks_pods,
+        lacks_pods=snapshot.coverage.lacks_pods,
         workloads_lacking_pods=tuple(workload for workload in faulty if workload.missing),
         stuck_workloads=tuple(workload for workload in faulty if not workload.missing),
         rejected_pods=rejected_pods(pods, snapshot),

@@ -69,7 +69,7 @@ def _note_unknown_fields(explanations: Sequence[Explanation], snapshot: Snapshot
         for explanation in explanations
         if explanation.was_replayed and explanation.placement is None
     ]
-    if replayed and snapshot.unknown_fields_in(Pod):
+    if replayed and snapshot.coverage.unknown_fields_in(Pod):
         # If the real scheduler's messages agree with the replay, only --details shows the note.
         is_confirmed = all(
             set(explanation.agreements) == {AgreementStatus.AGREES} for explanation in replayed
@@ -175,7 +175,9 @@ def count_siblings(pod: Pod, evidence: Evidence, replays: AllReplays) -> Sibling
     # The owner can be a pod, as for Spark's executors. A pod without a uid comes from a manifest,
     # and is not Pending yet. In neither case does the pod stand for a workload.
     has_workload = owner.kind != Pod.kind_name and bool(pod.metadata.uid)
-    stands_for_all = has_workload and alike_count == len(pending_keys) and not snapshot.lacks_pods
+    stands_for_all = (
+        has_workload and alike_count == len(pending_keys) and not snapshot.coverage.lacks_pods
+    )
     return Siblings(alike_count, are_all_pending_pods=stands_for_all)
 
 

@@ -94,7 +94,7 @@ def _preempt_for_first_pod(
         return PreemptReport(
             scheduler=setup.scheduler.name,
             version_assumed=setup.version_assumed,
-            pod=PodReference(question.namespace or snapshot.sole_namespace or "", ""),
+            pod=PodReference(question.namespace or snapshot.coverage.sole_namespace or "", ""),
             node_count=len(snapshot.all(Node)),
             recorded_victims=(),
             rows=setup.doubt_rows(snapshot),

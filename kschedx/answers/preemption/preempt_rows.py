@@ -83,7 +83,7 @@ def describe_victims(
     budgets = outcome.preemptions.broken_budgets + outcome.preemptions.budgets_at_risk
     if dry_run.budgets_read and not budgets:
         rows.append(Row(Label.PREEMPTION, "breaks no PodDisruptionBudget", is_from_simulation=True))
-    if scope.cluster.snapshot.lacks_pods:
+    if scope.cluster.snapshot.coverage.lacks_pods:
         rows.append(Row(Label.UNSURE, "the input lacks some pods, so others may be evicted"))
     return Victims(tuple(rows), table)
 

@@ -34,7 +34,7 @@ def with_assumed_nodes(snapshot: Snapshot) -> Snapshot:
 
 def shows_namespace(snapshot: Snapshot) -> bool:
     """Return whether the snapshot has the pods of a namespace, and not just some manifests."""
-    if snapshot.was_read(Pod) or snapshot.only_namespaces:
+    if snapshot.was_read(Pod) or snapshot.coverage.covered_namespaces:
         return True
     # The dump of a namespace without pods has other stored objects, such as its quota.
     items = [item for by_key in snapshot.objects.values() for item in by_key.values()]

@@ -2,7 +2,7 @@
 
 A forbidden kind is a lasting doubt, with which a pipeline may go on. But if the server throttles
 the list of quotas, the next attempt may show that the change is Stuck. So that is no answer. Each
-function here is for one kind of question, and does nothing unless `Snapshot.failed_reads` has a
+function here is for one kind of question, and does nothing unless `InputCoverage.failures` has a
 kind that could show a risk.
 """
 
@@ -51,7 +51,7 @@ def _require_reads_for_change(snapshot: Snapshot, assessment: Assessment) -> Non
 
 def require_reads_for_report(snapshot: Snapshot, report: SimulationReport | RolloutList) -> None:
     """Raise KschedxError if a failed list may hide a risk that a simulation has not found."""
-    if not snapshot.failed_reads:
+    if not snapshot.coverage.failures:
         return
     from kschedx.output.reports.upgrade import RolloutList
 
@@ -65,7 +65,7 @@ def require_reads_for_findings(snapshot: Snapshot, findings: Sequence[Finding]) 
 
     Pass all findings, before a base, a baseline or the settings have removed any.
     """
-    if not snapshot.failed_reads:
+    if not snapshot.coverage.failures:
         return
     from kschedx.changes.verdicts.assessment import Assessment
 
@@ -74,7 +74,7 @@ def require_reads_for_findings(snapshot: Snapshot, findings: Sequence[Finding]) 
 
 def require_reads_for_all_clear(snapshot: Snapshot) -> None:
     """Raise KschedxError if a failed list may hide that a pod or a rollout is blocked."""
-    if not snapshot.failed_reads:
+    if not snapshot.coverage.failures:
         return
     has_pending_pod = any(pod.pending for pod in snapshot.all(Pod).values())
     _refuse(snapshot, lambda kind: has_pending_pod or _is_built_in(kind) or kind in _WAITING_KINDS)
@@ -118,12 +118,16 @@ def _can_show_risk(kind: str, snapshot: Snapshot) -> bool:
 
 def _refuse(snapshot: Snapshot, is_needed: Callable[[str], bool]) -> None:
     """Raise KschedxError if a read has failed whose kind is needed."""
-    failed = sorted(snapshot.failed_reads)
-    kinds = [kind for kind in failed if is_needed(kind) and _can_show_risk(kind, snapshot)]
+    failures = [
+        failed
+        for failed in snapshot.coverage.failures
+        if is_needed(failed.kind) and _can_show_risk(failed.kind, snapshot)
+    ]
+    kinds = [failed.kind for failed in failures]
     if kinds:
         raise KschedxError(
             "read-failed",
             f"the list of {join_few_names(kinds)} objects has failed, and could show a risk: "
-            f"{snapshot.failed_reads[kinds[0]]}",
+            f"{failures[0].failure}",
             hint="try again later. If the server is only slow, --request-timeout 5m waits longer",
         )

@@ -79,7 +79,9 @@ def with_metrics_to_save(snapshot: Snapshot, setup: Setup) -> Snapshot:
     if len(pods) > MAX_PODS:
         with_metrics, _ = with_metrics_near(pods, snapshot, setup)
         return with_metrics
-    queries = [MetricsQuery(namespace) for namespace in snapshot.only_namespaces or ("",)]
+    queries = [
+        MetricsQuery(namespace) for namespace in snapshot.coverage.covered_namespaces or ("",)
+    ]
     return _with_metrics(queries, snapshot, setup)
 
 
@@ -87,9 +89,7 @@ def _with_metrics(queries: Sequence[MetricsQuery], snapshot: Snapshot, setup: Se
     """Run the queries, and return the snapshot with their PodMetrics, or marked as lacking them."""
     items = setup.read_metrics(queries) if setup.read_metrics else ()
     if items is None:  # The metrics could not be read.
-        return replace(
-            snapshot, unreadable_kinds=snapshot.unreadable_kinds | {PodMetrics.kind_name}
-        )
+        return snapshot.with_unreadable(PodMetrics.kind_name)
     if not items:
         return snapshot
     # PodMetrics that the snapshot already has come from the user's --with, and take precedence.

@@ -5,7 +5,8 @@ since they started, and then a restart or a drain leaves pods that cannot start.
 are asked for, so the author of a change cannot use kschedx to find out which other Secrets exist.
 
 The change is simulated first, which shows whose pods are new. It is simulated again only if an
-object is gone. An answer that lists many changes asks once for all of them, beforehand.
+object is gone. An answer that lists many changes asks once for all of them, beforehand. So does
+`kschedx snapshot`, whose file then has the replies.
 """
 
 from __future__ import annotations
@@ -27,16 +28,24 @@ from kschedx.model.api.saved_facts import RequiredObject
 from kschedx.model.api.workloads.daemonset import DaemonSet
 from kschedx.model.api.workloads.job import CronJob
 from kschedx.model.cluster.mutations.example import example_workload_of, stored_workload
-from kschedx.model.cluster.startup.required_objects import RequiredObjects, is_shown_missing
+from kschedx.model.cluster.startup.required_objects import (
+    RequiredObjects,
+    is_shown_missing,
+    known_missing,
+)
 from kschedx.model.cluster.startup.started_pods import sources_of
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.cluster.workloads.ownership import (
     Owner,
+    controller_chain,
     is_one_per_node,
     owner_of,
     pods_of,
 )
+from kschedx.model.snapshot.admission.requirements import data_keys_in, requirements_of
 from kschedx.model.snapshot.admission.unread_fields import workload_of_next_pods
+from kschedx.model.snapshot.coverage import ABSENT
+from kschedx.model.snapshot.kinds import APPLIED_WORKLOADS, POD_OWNERS
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.apiserver.write import Write
 
@@ -74,22 +83,63 @@ def look_up(
 
     If nothing is gone, the snapshot is the same object. Raises KschedxError if the server fails.
     """
-    if setup.config_finder is None:
+    if not _can_look_up(snapshot, setup):
         return snapshot, ()
     known = snapshot.config_data_keys
     names = {name for name in needed.of_pods | needed.written if name.as_tuple not in known}
-    exists = setup.config_finder.find(names)
+    if setup.config_finder is not None:
+        exists = setup.config_finder.find(names)
+    else:  # `snapshot` has asked, and `known` has what was missing
+        is_unreadable = snapshot.coverage.is_object_unreadable
+        exists = {name: True for name in names if not is_unreadable(name.as_tuple)}
     unread = sorted(names - needed.written - exists.keys())
     if gone := sorted(name.as_tuple for name in exists if not exists[name]):
         snapshot = replace(snapshot, config_data_keys={**known, **dict.fromkeys(gone)})
     return snapshot, tuple(Assumption(name, is_unread=True) for name in unread)
 
 
+def _can_look_up(snapshot: Snapshot, setup: Setup) -> bool:
+    return setup.config_finder is not None or snapshot.coverage.knows_required_configs
+
+
+def with_required_configs(snapshot: Snapshot, setup: Setup) -> Snapshot:
+    """Return the cluster for a file, which knows what any of its workloads would find missing."""
+    kinds: tuple[type[Object], ...] = (*POD_OWNERS, Pod)
+    items = (item for kind in kinds for item in snapshot.all(kind).values())
+    workloads = [item for item in items if not controller_chain(item, snapshot)]
+    templates = [pair for item in workloads for pair in _templates_of_workload(item, snapshot)]
+    needed = NeededConfigs.of(templates, snapshot)
+    is_known = _can_look_up(snapshot, setup) or not (
+        assumed_from_file(needed, snapshot) or lacks_names_of_configs(workloads, snapshot)
+    )
+    snapshot, unread = look_up(needed, snapshot, setup)
+    lacking: dict[tuple[str, str, str], frozenset[str] | None] = {}
+    for item, _ in templates:
+        for wanted in known_missing(item, snapshot):
+            address = wanted.kind, item.namespace, wanted.name
+            if (document := snapshot.untyped_object(*address)) is not None:
+                lacking[address] = frozenset(data_keys_in(document))
+            elif snapshot.find_untyped(*address) is ABSENT:
+                lacking[address] = None
+    coverage = snapshot.coverage.with_unreadable_objects(each.object.as_tuple for each in unread)
+    return replace(
+        snapshot,
+        coverage=coverage.with_required_configs_known() if is_known else coverage,
+        config_data_keys={**lacking, **snapshot.config_data_keys},
+    )
+
+
+def lacks_names_of_configs(workloads: Iterable[Object], snapshot: Snapshot) -> bool:
+    """Return whether an older or a redacted snapshot does not say what a workload requires."""
+    with_templates = (item for item in workloads if isinstance(item, APPLIED_WORKLOADS))
+    return any(requirements_of(item, snapshot) is None for item in with_templates)
+
+
 def look_up_for_workloads(
     workloads: Iterable[Object], snapshot: Snapshot, setup: Setup
 ) -> tuple[Snapshot, tuple[Assumption, ...]]:
     """Like `look_up`, for the next pods of workloads that the cluster has, or of new versions."""
-    if setup.config_finder is None:
+    if not _can_look_up(snapshot, setup):
         return snapshot, ()
     templates = (pair for item in workloads for pair in _templates_of_workload(item, snapshot))
     return look_up(NeededConfigs.of(templates, snapshot), snapshot, setup)
@@ -105,7 +155,7 @@ def simulate_with_needed_configs[T](
     restore_work_limit = work_checkpoint()
     while True:
         result = simulate(snapshot)
-        if setup.config_finder is None:
+        if not _can_look_up(snapshot, setup):
             return result, ()
         # Without an object, the change may take another course, in which other pods are new.
         with_gone, unread = look_up(needs_of(result), snapshot, setup)
@@ -134,8 +184,8 @@ def assumed_from_file(needed: NeededConfigs, snapshot: Snapshot) -> tuple[Assump
 
 
 def is_file_input(snapshot: Snapshot, setup: Setup) -> bool:
-    """Return whether the cluster is a real one, which cannot be asked."""
-    return setup.config_finder is None and not snapshot.is_invented
+    """Return whether the cluster is a real one, which neither can be asked nor has been."""
+    return not (_can_look_up(snapshot, setup) or snapshot.is_invented)
 
 
 def describe_assumed_configs(result: ChangeResult, setup: Setup) -> Iterator[str]:
@@ -171,7 +221,7 @@ def needs_of_apply(applied: SimulatedApply) -> NeededConfigs:
     for target in applied.targets:
         # The next run of a CronJob always counts as new, even if its manifest is as before.
         if target.difference != SAME and target.stored_cron_job is None:
-            templates.append((target.item, target.before))
+            templates.append((target.item, target.stored))
     cron_jobs = (
         write for name, write in plan.sync.writes.items() if name.kind == CronJob.kind_name
     )

@@ -41,7 +41,7 @@ def with_link_ends_for(
     needs = [need for result in results for need in kinds_to_list(result)]
     if wanted := _by_kind(needs):
         return setup.read_link_ends(snapshot, wanted)
-    if snapshot.failed_reads:
+    if snapshot.coverage.failures:
         unread = (need for result in results for need in kinds_that_may_hide_a_risk(result))
         require_reads_of_kinds(snapshot, {need.kind.kind_name for need in unread})
     return snapshot

@@ -304,7 +304,7 @@ def _find_pod(snapshot: Snapshot, name: str, namespace: str | None, hint_kinds: 
         hint = f"the names are redacted; {hint}"
     elif not pods:
         hint = _empty_snapshot_hint("pods")
-    namespace = namespace or snapshot.sole_namespace
+    namespace = namespace or snapshot.coverage.sole_namespace
     place = f" in namespace {namespace}" if namespace is not None else ""
     raise KschedxError("no-such-pod", f"no pod {name}{place}", hint=did_you_mean(similar) or hint)
 
@@ -455,16 +455,16 @@ def find_object_by_name(
     require_namespace_read(snapshot, namespace)
     similar = [full_name(item) for item in _find_similar_objects(name, items, namespace)]
     place = f"{namespace}/" if namespace is not None else ""
-    if failure := snapshot.failed_reads.get(kind.name):
-        problem = f"{noun} {place}{name} is not known: {failure}"
+    if failed := snapshot.coverage.failure_of(kind.name):
+        problem = f"{noun} {place}{name} is not known: {failed.failure}"
         raise KschedxError("read-failed", problem, hint="try again later")
-    if kind.name in snapshot.unreadable_kinds:
+    if snapshot.coverage.is_unreadable(kind.name):
         problem = (
             f"{noun} {place}{name} is not known: listing {kind.plural} has failed or is forbidden"
         )
         raise KschedxError("no-such-workload", problem, hint="ask about one of its pods")
-    if snapshot.sole_namespace is not None and kind.namespaced and not place:
-        place = f"{snapshot.sole_namespace}/"
+    if snapshot.coverage.sole_namespace is not None and kind.namespaced and not place:
+        place = f"{snapshot.coverage.sole_namespace}/"
     hint = did_you_mean(similar) or _no_similar_name_hint(snapshot, kind, noun, len(items))
     if kind.type in WORKLOADS:
         # The user may mean a workload of another kind, such as OpenKruise's StatefulSet.
@@ -519,9 +519,12 @@ def _empty_snapshot_hint(noun: str) -> str:
 def require_namespace(snapshot: Snapshot, name: str | None) -> None:
     """Raise KschedxError if all namespaces were read, and this one is not among them."""
     known = snapshot.all(Namespace)
-    if name is None or name in known or not (known and snapshot.complete):
+    if (
+        name is None
+        or name in known
+        or not (known and snapshot.coverage.has_all(Namespace.kind_name))
+    ):
         return
-    # `namespaces_read` has, for each kind, the namespaces in which its objects were read.
-    if not any(name in namespaces for namespaces in (snapshot.namespaces_read or {}).values()):
+    if not snapshot.coverage.has_read_in(name):
         hint = did_you_mean(closest_names(name, known)) or None
         raise KschedxError("no-such-namespace", f"namespace {name} does not exist", hint=hint)

@@ -75,7 +75,7 @@ def simulate_controller_reactions(
     `snapshot` already contains the changed objects. The returned `Setup` also records how the
     changes affect each workload. If they cannot be simulated, the snapshot only gets a warning.
     """
-    has_unknown_fields = bool(snapshot.unknown_fields)
+    has_unknown_fields = snapshot.coverage.has_excerpts
     if has_unknown_fields or Ability.SIMULATE not in setup.scheduler.abilities:
         return _warn_not_simulated(snapshot), setup
 

@@ -88,7 +88,7 @@ def simulate_manifests(
         raise KschedxError("template-not-rendered", problem, hint=unrendered.advice_for_base)
 
     unsimulated = _find_unsimulated_objects(plan)
-    if unsimulated and not any(target.before and target.rollable for target in plan.targets):
+    if unsimulated and not any(target.stored and target.rollable for target in plan.targets):
         return report_not_simulated(
             setup, unsimulated, "; ".join(dict.fromkeys(unsimulated.values()))
         )
@@ -198,7 +198,7 @@ def _changed_workloads(plan: ApplyPlan) -> list[Target]:
     return [
         target
         for target in plan.targets
-        if target.rollable is not None and target.item is not target.before
+        if target.rollable is not None and target.item is not target.stored
     ]
 
 
@@ -220,7 +220,7 @@ def _choose_workloads(
             raise KschedxError("no-such-workload", f"--to has no {name}", hint=names or None)
         return [owner]
 
-    existing = [target.owner for target in with_rollouts if target.before or target.replaced_object]
+    existing = [target.owner for target in with_rollouts if target.stored or target.replaced_object]
     is_upgrade = existing or change.base or possible_plans[-1].pruned
     if not with_rollouts or not is_upgrade:
         for target in with_rollouts:

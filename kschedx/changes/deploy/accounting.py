@@ -28,11 +28,12 @@ from kschedx.model.cluster.startup.required_objects import requirements_met_by_r
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.ecosystem.custom_resources import SECRET_NAMES, ResourcePurpose, purpose_of
 from kschedx.model.snapshot.allow_list import ANNOTATIONS
+from kschedx.model.snapshot.coverage import Gap, Unknown
 from kschedx.model.snapshot.kinds import BY_NAME
 from kschedx.model.snapshot.snapshot import ConfigMaker, Snapshot
 from kschedx.replay.apiserver.merging.differences import FieldChange, differences
 from kschedx.replay.apiserver.objects.named import RequestedObject
-from kschedx.replay.apiserver.objects.version import NO_VERSION
+from kschedx.replay.apiserver.objects.version import NO_VERSION, Version
 from kschedx.replay.apiserver.validation.fields import SchemaCheck
 from kschedx.replay.apiserver.validation.refusals import as_invalid
 from kschedx.replay.apiserver.write import Stored, Validation, Write, schema_in
@@ -159,7 +160,7 @@ class FieldTreatments(Record, dict=True):
         # DEFERRED kinds get their pods later, as from an operator. Their simulation covers a new
         # object, and the known `ANNOTATIONS`.
         is_simulated = self.role is KindRole.DEFERRED and (
-            self.write.before.typed_object is None or key in ANNOTATIONS
+            self.write.before.is_absent or key in ANNOTATIONS
         )
         if may_affect_pods and is_instruction and not is_simulated:
             return Treatment.UNKNOWN
@@ -249,9 +250,8 @@ def write_for_unread_object(
         changes = tuple(FieldChange(("metadata", field, key), None, new=True) for key in keys)
     else:  # a verb such as `scale`
         changes = (FieldChange(("spec",), None, new=True),)
-    write = Stored(
-        NO_VERSION, NO_VERSION, named, Validation(problems), compute_changes=lambda: changes
-    )
+    before = Version(unknown=Unknown(named.object_name.kind, Gap.NOT_REQUESTED))
+    write = Stored(before, NO_VERSION, named, Validation(problems), compute_changes=lambda: changes)
     return write.unless_refused()
 
 

@@ -179,7 +179,7 @@ class Command(Record, kw_only=True):
     ) -> None:
         """Raise UndecidedError if the object is in a namespace that was not read."""
         snapshot = server.snapshot
-        if not snapshot.only_namespaces:
+        if not snapshot.coverage.covered_namespaces:
             return
         if self.selection.all_namespaces:
             subject = Uncertainty.UNREAD_NAMESPACE.of("")
@@ -187,7 +187,7 @@ class Command(Record, kw_only=True):
             request.add_doubt(text, DoubtCode.NOT_READ, subject=subject)
             return
         namespace = self._with_namespace(named, server).object_name.deciding_namespace
-        if not snapshot.covers(namespace):
+        if not snapshot.coverage.covers(namespace):
             raise UndecidedError(
                 f"namespace {namespace} was not read",
                 DoubtCode.NOT_READ,
@@ -224,7 +224,7 @@ class Command(Record, kw_only=True):
                 if self.simulates_operator_resources
                 else KindRole.MAY_CHANGE_PODS
             )
-        if role is KindRole.SIMULATED and kind.name in server.snapshot.unreadable_kinds:
+        if role is KindRole.SIMULATED and server.snapshot.coverage.is_unreadable(kind.name):
             raise kind_not_read_error(kind, server)
         return role
 

@@ -42,8 +42,7 @@ def _is_known_to_be_absent(address: tuple[str, str, str], cluster: Snapshot) -> 
         return cluster.untyped_object(*address) is None
     # An object cannot exist if the real cluster lacks its namespace.
     as_read = cluster.before_changes or cluster
-    namespaces = as_read.all(Namespace)
-    return as_read.complete and bool(namespaces) and namespace not in namespaces
+    return as_read.coverage.has_all(Namespace.kind_name) and as_read.lacks_namespace(namespace)
 
 
 def contents_after(

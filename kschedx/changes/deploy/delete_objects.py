@@ -20,7 +20,7 @@ from kschedx.model.snapshot.kinds import WORKLOADS, Kind
 from kschedx.model.snapshot.snapshot import ConfigContents
 from kschedx.replay.apiserver.errors import RefusedError
 from kschedx.replay.apiserver.objects.named import OtherKind, RequestedObject
-from kschedx.replay.apiserver.objects.version import NO_VERSION, Knowledge, Version
+from kschedx.replay.apiserver.objects.version import Knowledge, Version
 from kschedx.replay.apiserver.write import Deleted
 
 
@@ -96,7 +96,8 @@ class DeleteObjects(ChangingCommand, kw_only=True):
         link_ends = self._find_link_ends(named, server)
         request.link_ends.update(dict.fromkeys(map(ObjectName.of, link_ends)))
         in_namespace = self._with_namespace(named, server)
-        deletion = Deleted(NO_VERSION, requested_object=in_namespace)
+        before = Version(unknown=server.why_unknown(in_namespace))
+        deletion = Deleted(before, requested_object=in_namespace)
         request.untracked_deletions.append(deletion)
         if role is KindRole.REFERRED_TO:  # pods refer to the object, as to a Secret
             deleted = [address]

@@ -98,7 +98,7 @@ def _may_run_reloader(cluster: Snapshot) -> bool:
         cluster.is_invented  # the cluster is invented, as for `check --no-cluster`
         or cluster.redacted  # its images have pseudonyms
         or describe_unseen_pods(cluster)
-        or (is_of_one_namespace and not cluster.complete)
+        or (is_of_one_namespace and not cluster.coverage.has_all(Pod.kind_name))
     ):
         return True
     ready_pods = (pod for pod in cluster.all(Pod).values() if pod.ready)

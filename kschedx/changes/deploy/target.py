@@ -28,7 +28,9 @@ from kschedx.model.cluster.workloads.ownership import (
     replicas_of,
     template_of,
     templates_of,
+    wants_pods,
 )
+from kschedx.model.snapshot.coverage import Found
 from kschedx.model.snapshot.kinds import WORKLOADS
 from kschedx.model.snapshot.snapshot import Snapshot, Source, key_of
 from kschedx.replay.simulate.live_pod import LivePod
@@ -67,8 +69,8 @@ class Target(Record):
 
     item: Object
     """The object as the API server would store it, with defaults."""
-    before: Object | None
-    """The object in the cluster before the change, or None if it is created."""
+    before: Found[Object]
+    """The object before the change. If that is unknown, it is simulated as if it were absent."""
     shown_name: ObjectName
     """The object's kind and name as written in the manifest.
 
@@ -95,9 +97,19 @@ class Target(Record):
     """For the next run of a CronJob, that CronJob before the change; None if it is created."""
 
     @classmethod
-    def of(cls, item: Object, before: Object | None) -> Self:
+    def of(cls, item: Object, before: Found[Object]) -> Self:
         """Return the target for a written workload, without any facts about its manifest."""
         return cls(item, before, ObjectName.of(item), None, difference_of(before, item))
+
+    @classmethod
+    def in_cluster(cls, item: Object, old: Object | None, cluster: Snapshot) -> Self:
+        """Like `of`. If a simulation has no `old` version, `cluster` says whether there is none."""
+        return cls.of(item, old or cluster.find(type(item), key_of(item)))
+
+    @property
+    def stored(self) -> Object | None:
+        """The object before the change, to compare with; None if it is absent or unknown."""
+        return self.before if isinstance(self.before, Object) else None
 
     @property
     def owner(self) -> Owner:
@@ -106,9 +118,9 @@ class Target(Record):
     @property
     def keeps_its_pods(self) -> bool:
         """Whether the workload gets no new pods, and keeps its templates for later ones."""
-        if self.difference != SAME or self.before is None:
+        if self.difference != SAME or self.stored is None:
             return False
-        return templates_of(self.before) == templates_of(self.item)
+        return templates_of(self.stored) == templates_of(self.item)
 
     @property
     def is_autoscaled(self) -> bool:
@@ -145,7 +157,7 @@ class Target(Record):
         if self.is_bare_pod:
             return list(world.store.pods.with_keys([key_of(self.item)]))
         pods = world.store.pods_of_workload(self.owner)
-        if self.workload and self.workload.named_pods and self.before is None:
+        if self.workload and self.workload.named_pods and self.stored is None:
             # An operator's resource may also own running pods that are no part of this workload.
             names = {pod.name for pod in self.workload.named_pods}
             return [live for live in pods if live.pod.name in names]
@@ -167,9 +179,9 @@ def workloads_of(targets: Iterable[Target]) -> list[Workload]:
     return [target.workload for target in targets if target.workload is not None]
 
 
-def difference_of(before: Object | None, item: Object) -> WorkloadDifference:
+def difference_of(before: Found[Object], item: Object) -> WorkloadDifference:
     """Return how the written workload `item` differs from the stored one, `before`."""
-    if before is None:
+    if not isinstance(before, Object):
         return NEW
     if item is before:
         return SAME
@@ -205,9 +217,9 @@ def only_raises_resources(target: Target) -> bool:
 
     Returns False if the manifest lowers a resource request.
     """
-    if target.before is None or not _differs_at_most_in(target, "image", "resources"):
+    if target.stored is None or not _differs_at_most_in(target, "image", "resources"):
         return False
-    old_containers = template_of(target.before).spec.containers
+    old_containers = template_of(target.stored).spec.containers
     new_containers = target.template.spec.containers
     for old, new in zip(old_containers, new_containers, strict=True):
         # A missing request defaults to the limit.
@@ -225,7 +237,7 @@ def _differs_at_most_in(target: Target, *fields: str) -> bool:
     `fields` names the fields that may change, such as "image". Returns False if the workload is
     new, is already rolling out, or changes its number of replicas.
     """
-    before = target.before
+    before = target.stored
     if before is None or _is_rolling(before) or replicas_of(before) != replicas_of(target.item):
         return False
     old = template_of(before)
@@ -271,7 +283,7 @@ def start_obstacles(
     obstacles_by_target = {}
     for target in targets:
         obstacles = _obstacles_of_target(target, world.snapshot, operating_systems)
-        gets_new_pods = target.difference != SAME and replicas_of(target.item)
+        gets_new_pods = target.difference != SAME and wants_pods(target.item)
         if not (gets_new_pods and before_pods_start):
             # An obstacle with a `need_kind` is about another object, and not about the pod spec
             # itself.
@@ -289,7 +301,7 @@ def _obstacles_of_target(
     """Return the obstacles for all pod templates of a target, each once."""
     obstacles: list[StartObstacle] = []
     for template in templates_of(target.item):
-        start = PodStart(target.item, template.spec, target.before, cluster, operating_systems)
+        start = PodStart(target.item, template.spec, target.stored, cluster, operating_systems)
         obstacles.extend(start.obstacles())
     return [
         _compared_with_earlier_runs(obstacle, target, cluster)

@@ -41,7 +41,7 @@ from kschedx.replay.apiserver.errors import Objection, RefusedError
 from kschedx.replay.apiserver.method import ApplyMode, Verb, WriteMethod
 from kschedx.replay.apiserver.objects.named import OtherKind, RequestedObject
 from kschedx.replay.apiserver.objects.partial_copies import is_partial_copy
-from kschedx.replay.apiserver.objects.version import NO_VERSION
+from kschedx.replay.apiserver.objects.version import NO_VERSION, Version
 from kschedx.replay.apiserver.write import Stored, Write
 
 _DEFAULT_NODE_PORTS: Final = range(30000, 32768)
@@ -107,8 +107,9 @@ class WriteManifests(ChangingCommand, kw_only=True):
 
         if named.facts.gap is ManifestGap.VALUES_OF_DATA:
             # An incomplete manifest can be neither validated nor compared.
+            before = Version(unknown=server.why_unknown(named))
             server.known.forget(named.object_name)
-            write: Write = Stored(NO_VERSION, NO_VERSION, named)
+            write: Write = Stored(before, NO_VERSION, named)
         else:
             write = request.require_accepted(self._write(named, server))
 

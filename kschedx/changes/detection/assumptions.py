@@ -20,7 +20,7 @@ from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.api.workloads.workload import PodOwner
 from kschedx.model.cluster.mutations.mutation import containers_of
 from kschedx.model.cluster.wording.references import ObjectName
-from kschedx.model.cluster.workloads.ownership import pods_of, replicas_of, templates_of
+from kschedx.model.cluster.workloads.ownership import pods_of, replicas_of, templates_of, wants_pods
 from kschedx.model.cluster.workloads.rollbacks import returns_to_running_revision
 from kschedx.model.snapshot.admission.start_settings import start_settings_of
 from kschedx.model.snapshot.kinds import APPLIED_WORKLOADS
@@ -81,7 +81,7 @@ def _gets_new_pods(old: Object | None, new: Object, before: Snapshot) -> bool:
     has_other_template = old is None or templates_of(old) != templates_of(new)
     if not has_other_template:
         return old is not None and replicas_of(new) > replicas_of(old)
-    return replicas_of(new) > 0 and not returns_to_running_revision(new, before)
+    return wants_pods(new) and not returns_to_running_revision(new, before)
 
 
 def _assumptions_on_admission(writes: Iterable[Write], before: Snapshot) -> list[Assumption]:

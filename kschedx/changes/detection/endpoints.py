@@ -137,7 +137,7 @@ class Endpoints(Record, dict=True):
         target = self._targets.get(name)
         if target is None or name not in self.change.rollouts_to_come:
             return Backend(name, pod)
-        old = template_of(target.before or target.item)
+        old = template_of(target.stored or target.item)
         new = target.template
         replaced_keys = {*old.metadata.labels, self.revision_label(name)}
         kept_labels = {key: value for key, value in pod.labels.items() if key not in replaced_keys}

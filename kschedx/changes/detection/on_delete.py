@@ -51,7 +51,7 @@ class OnDeleteReplacements(Record, dict=True):
     def owners(self) -> tuple[Owner, ...]:
         """The OnDelete workloads that get a new template, and keep all their Ready pods."""
         waiting = (
-            target for target in self.targets if waits_for_deletion(target.item, target.before)
+            target for target in self.targets if waits_for_deletion(target.item, target.stored)
         )
         effects = map(self.run.result.effect_reader.effect_on, (target.owner for target in waiting))
         return tuple(

@@ -202,7 +202,10 @@ def with_targets_and_commands(result: ChangeResult) -> ChangeResult:
     if result.looks_ahead:
         written = filter(None, map(world.store.workloads.get, sorted(world.target_workloads)))
         old_workloads = world.initial.store.workloads
-        targets = [Target.of(item, old_workloads.get(Owner.of(item))) for item in written]
+        targets = [
+            Target.in_cluster(item, old_workloads.get(Owner.of(item)), result.before)
+            for item in written
+        ]
         result = replace(result, targets=targets)
     if (script := as_script_run(result.worst_run)) is None:
         return result

@@ -225,7 +225,7 @@ class ChangeResult(Record, dict=True):
         ]
         keys = (f"{owner.namespace}/{owner.name}" for owner in waiting if owner.kind == BARE_POD)
         bare_pods = (
-            Target.of(live.pod, self.before.get(Pod, live.key))
+            Target.of(live.pod, self.before.find(Pod, live.key))
             for live in world.store.pods.with_keys(list(keys))
         )
         return [

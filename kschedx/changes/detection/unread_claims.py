@@ -27,7 +27,7 @@ from kschedx.replay.simulate.controllers.statefulset_claims import (
 
 def lost_unread_claims(change: ChangeResult, before: Snapshot) -> Iterator[PersistentVolumeClaim]:
     """Yield a stand-in, without a spec, for each lost claim that `before` does not have."""
-    if before.complete and before.was_read(PersistentVolumeClaim):
+    if before.coverage.has_all(PersistentVolumeClaim.kind_name):
         return
     for item in (item for kind in ROLLED_OUT for item in before.all(kind).values()):
         if item.claim_templates and not before.was_read(PersistentVolumeClaim, item.namespace):

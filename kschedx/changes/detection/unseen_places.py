@@ -6,17 +6,22 @@ selector keeps the doubt about that selector.
 """
 
 from collections.abc import Iterable, Iterator, Sequence
-from typing import Final, cast
+from typing import Final
 
 from kschedx.base.record import replace
 from kschedx.base.words import join_all
-from kschedx.changes.deploy.target import SAME, Target
+from kschedx.changes.deploy.target import Target
 from kschedx.changes.detection.more_places import needs_of_more_pods
 from kschedx.changes.detection.new_needs import (
     ComparedPod,
     NewNeed,
     needs_beyond_other_pods,
     needs_beyond_own_pods,
+)
+from kschedx.changes.detection.new_pods.makers import (
+    as_run,
+    needs_new_pod,
+    targets_with_new_pods,
 )
 from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.verdicts.origin import ABOUT_LACKING_PLACE, ABOUT_LATER_ROOM, RiskOrigin
@@ -29,25 +34,20 @@ from kschedx.model.api.pod_fields import RuleKind
 from kschedx.model.api.policy import LimitRange
 from kschedx.model.api.scheduling import PriorityClass, RuntimeClass
 from kschedx.model.api.storage import PersistentVolume, PersistentVolumeClaim
-from kschedx.model.api.workloads.job import CronJob
-from kschedx.model.api.workloads.workload import PodOwner, Workload
+from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.mutations.new_pod import next_pod_of
 from kschedx.model.cluster.scheduling.accounting import Amounts
 from kschedx.model.cluster.storage.claims import named_claims
 from kschedx.model.cluster.views.pod_view import PodView
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.cluster.workloads.ownership import (
-    Owner,
     controller_chain,
     is_one_per_node,
     pods_in_namespace,
     pods_of,
-    replicas_of,
-    template_of,
     templates_of,
+    wants_pods,
 )
-from kschedx.model.cluster.workloads.revisions import is_of_revision
-from kschedx.model.cluster.workloads.rollbacks import restored_revision, revision_named
 from kschedx.model.cluster.workloads.template_differences import (
     PlacementRule,
     TemplateDifferences,
@@ -70,7 +70,7 @@ _MAX_NEEDS: Final = 3
 def doubts_about_places(change: ChangeResult) -> Iterator[Doubt]:
     """Yield `placement` and `room` for each workload that has these doubts."""
     comparison = _Comparison(change)
-    with_new_pods = _targets_with_new_pods(change)
+    with_new_pods = targets_with_new_pods(change)
     for target in (*with_new_pods, *_targets_under_new_limits(change)):
         if doubt := comparison.placement_doubt(target):
             yield doubt
@@ -92,70 +92,13 @@ def _why_room_is_unknown(cluster: Snapshot) -> str:
     return _describe_unread(Node if cluster.has_unread_nodes else Pod, cluster)
 
 
-def _targets_with_new_pods(change: ChangeResult) -> list[Target]:
-    """Return the workloads and bare pods that need a place, whether they are written or not."""
-    world = change.world
-    written = {target.owner: target for target in change.targets}
-    as_read = change.before.before_changes or change.before
-    targets = {owner: each for owner, each in written.items() if _needs_new_pod(each, as_read)}
-    # A pod that replaces a stopped one needs room too: a waiting pod elsewhere can take its place.
-    items: dict[Owner, Object] = {Owner.of(item): item for item in change.may_roll_out}
-    for event in world.events[world.events_at_start :]:
-        if event.code in ("created", "arrived", "bound"):
-            if event.workload is None:
-                pod = event.pod.pod
-                if event.code == "bound":
-                    pod = pod.with_spec(node_name="")  # the simulation has chosen that node
-                items.setdefault(Owner.of(pod), pod)
-            elif (workload := world.store.workloads.get(event.workload)) is not None:
-                items.setdefault(Owner.of(workload), workload)
-    # A workload may be written under another name, as a CronJob is for its next Job.
-    written = {pods.target.owner: pods.target for pods in change.new_pods}
-    for owner, item in items.items():
-        target = written.get(owner) or Target.of(item, world.initial.store.workloads.get(owner))
-        if target.stored_cron_job is None:
-            targets.setdefault(owner, target)
-    return list(targets.values())
-
-
-def _needs_new_pod(target: Target, cluster: Snapshot) -> bool:
-    if target.refused_fields:
-        return False
-    if target.stored_cron_job is not None:  # its runs go on as before, unless their pods change
-        return template_of(_as_run(target.stored_cron_job)).spec != target.template.spec
-    has_pods = replicas_of(target.item) > 0 or _is_one_per_node(target)
-    return target.difference != SAME and has_pods and not _has_its_pods(target, cluster)
-
-
-def _has_its_pods(target: Target, cluster: Snapshot) -> bool:
-    """Return whether a workload returns to a revision whose Ready pods are all that it wants."""
-    item = target.workload
-    if item is None or not item.uses_replica_sets:
-        return False
-    revision = revision_named(restored_revision(item), item, cluster)
-    if revision is None:
-        return False
-    ready = (pod for pod in pods_of(cluster, item) if pod.ready and not pod.terminating)
-    return sum(is_of_revision(pod, revision) for pod in ready) >= item.replicas
-
-
-def _is_one_per_node(target: Target) -> bool:
-    return target.workload is not None and target.workload.one_per_node
-
-
-def _as_run(item: Object) -> Object:
-    """Return the Job of a CronJob's next run, and any other workload as it is."""
-    is_scheduled = isinstance(item, PodOwner) and item.runs_on_schedule
-    return cast("CronJob", item).next_run() if is_scheduled else item
-
-
 def _targets_under_new_limits(change: ChangeResult) -> Iterator[Target]:
     """Yield the workloads whose next pods may get other requests from a written LimitRange."""
     names = (write.name for write in change.writes if not write.is_unchanged)
     namespaces = {name.namespace for name in names if name.kind == LimitRange.kind_name}
     store = change.world.store
     for owner, item in store.workloads.items() if namespaces else ():
-        if owner.namespace in namespaces and store.top_owner(owner) == owner and item.replicas:
+        if owner.namespace in namespaces and store.top_owner(owner) == owner and wants_pods(item):
             yield Target.of(item, item)
 
 
@@ -163,7 +106,7 @@ def _describe_unread(kind: type[Object], cluster: Snapshot) -> str:
     """Return a clause such as "you may not read nodes"."""
     nouns = {Node: "nodes", Pod: "the pods of other namespaces"}
     noun = nouns.get(kind, f"{kind.kind_name} objects")
-    is_forbidden = (Node if kind is Pod else kind).kind_name in cluster.unreadable_kinds
+    is_forbidden = cluster.coverage.is_unreadable((Node if kind is Pod else kind).kind_name)
     if is_forbidden or (kind is Pod and cluster.is_from_api_server):
         return f"you may not read {noun}"
     return f"the input lacks {noun}"
@@ -210,12 +153,12 @@ class _Comparison:
     def _needs_of(self, target: Target) -> tuple[list[NewNeed], str]:
         """Return the new needs, and words for the pods that lack them; "" if there are none."""
         next_pods = self._next_pods(target.item)
-        stored = target.stored_cron_job or target.before or target.replaced_object
+        stored = target.stored_cron_job or target.stored or target.replaced_object
         own_pods = self._pods_of(stored)
         earlier = self._compared(filter(_has_run, own_pods))
         subject = "the running pods"
         if stored is not None and not own_pods:  # it is scaled to 0, or waits for its next run
-            earlier = self._next_pods(_as_run(stored))
+            earlier = self._next_pods(as_run(stored))
             subject = "the earlier pods"
         more = list(self._needs_of_more_pods(target, next_pods, own_pods))
         if earlier:
@@ -228,7 +171,7 @@ class _Comparison:
     def _needs_of_more_pods(
         self, target: Target, next_pods: Sequence[ComparedPod], own_pods: Sequence[Pod]
     ) -> Iterator[NewNeed]:
-        if target.before is None or not _needs_new_pod(target, self._cluster):
+        if target.stored is None or not needs_new_pod(target, self._cluster):
             return
         running = self._compared(filter(_has_run, own_pods))
         rejected = (pod for pod in own_pods if pod.was_found_unschedulable and not pod.terminating)

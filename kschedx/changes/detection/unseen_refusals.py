@@ -90,10 +90,7 @@ def _uncompared_version(write: Write, cluster: Snapshot) -> str:
     stated = text_at(_manifest_of(write), _RESOURCE_VERSION)
     if not stated.isdecimal() or not int(stated) or cluster.is_invented:
         return ""
-    requested = write.requested_object
-    assert requested is not None
-    was_read = requested.type is not None and cluster.was_read(requested.type, requested.namespace)
-    if was_read and write.before.typed_object is None:
+    if write.before.is_absent:
         return ""  # the tools leave the version out when they create an object
     is_from_cluster = write.before.known_fields is not Knowledge.MANIFEST_ONLY
     stored = text_at(write.before.document, _RESOURCE_VERSION) if is_from_cluster else ""

@@ -146,7 +146,7 @@ def undefined_config_maps(applied: SimulatedApply) -> Iterator[Doubt]:
     in_base = {ObjectName.of(item): item for item in base.items} if base else {}
     for target in applied.targets:
         # The Job of a CronJob is always new, so look for the CronJob in the earlier manifests.
-        before = target.before or in_base.get(target.shown_name)
+        before = target.stored or in_base.get(target.shown_name)
         old_requirements = (before and requirements_of(before, cluster)) or ()
         # What the workload has needed before is assumed to exist.
         known = {old.name for old in old_requirements if old.kind == "ConfigMap"}

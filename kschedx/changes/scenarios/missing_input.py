@@ -8,8 +8,10 @@ needed to list them.
 from collections.abc import Iterator
 from typing import Final
 
+from kschedx.base.record import replace
 from kschedx.base.words import join_few_names
 from kschedx.model.cluster.status.missing_facts import describe_unseen_pods
+from kschedx.model.snapshot.coverage import Omission
 from kschedx.model.snapshot.kinds import LINK_END_BY_NAME
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.engine.causes.cause import SnapshotLacks
@@ -38,11 +40,10 @@ def how_to_save_rows(snapshot: Snapshot, *kinds: str) -> tuple[Row, ...]:
     from kschedx.diagnosis.diagnoses.scheduler.undecided import resources_to_save
     from kschedx.model.cluster.wording.printed_commands import save_objects_command
 
-    # `unreadable_kinds` has the kinds that the cluster was asked for in vain. Saving them would
-    # fail too.
-    if not snapshot.failed_reads.keys().isdisjoint(kinds):
+    # Saving a kind that the cluster was asked for in vain would fail too.
+    if snapshot.coverage.failure_of(*kinds):
         return (Row(Label.CHECK, "ask again later, since the server failed to list the objects"),)
-    if forbidden := sorted(snapshot.unreadable_kinds.intersection(kinds)):
+    if forbidden := sorted(filter(snapshot.coverage.is_unreadable, set(kinds))):
         names = join_few_names(list(map(shown_kind, forbidden)))
         text = f"ask for the right to list {names} objects, if you lack it"
         if LINK_END_BY_NAME.keys() & forbidden:  # the role of an earlier release lacks these
@@ -56,12 +57,28 @@ def how_to_save_rows(snapshot: Snapshot, *kinds: str) -> tuple[Row, ...]:
     if not resources:
         return ()
     text = "save the missing objects, and read them with another -f more.json"
-    return (Row(Label.CHECK, text, (save_objects_command(resources, snapshot.sole_namespace),)),)
+    return (
+        Row(
+            Label.CHECK, text, (save_objects_command(resources, snapshot.coverage.sole_namespace),)
+        ),
+    )
+
+
+def how_to_settle_rows(snapshot: Snapshot, *kinds: str) -> tuple[Row, ...]:
+    """Like `how_to_save_rows`, and say how to tell kschedx that a file lacks nothing."""
+    rows = how_to_save_rows(snapshot, *kinds)
+    if snapshot.coverage.is_of_whole_cluster or snapshot.coverage.is_unreadable(*kinds):
+        return rows
+    return tuple(
+        replace(row, text=f"{row.text}. If there are none, add --complete") for row in rows
+    )
 
 
 def unread_namespace_rows(snapshot: Snapshot, namespace: str) -> tuple[Row, ...]:
     """Return the row on how to get an answer about a namespace that the snapshot does not cover."""
-    if snapshot.context_namespace is None or snapshot.may_lack_fields:  # it is from a file
+    if snapshot.context_namespace is None or snapshot.coverage.lacks(
+        Omission.UNSAVED_FIELDS
+    ):  # it is from a file
         return (Row(Label.CHECK, f"ask the live cluster, or save namespace {namespace} too"),)
     text = f"ask for the right to read namespace {namespace}, if you lack it"
     return (Row(Label.CHECK, f"{text}. kschedx rbac -n {namespace} prints a role that has it"),)

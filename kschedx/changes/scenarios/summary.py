@@ -143,7 +143,7 @@ def unread_budgets_doubt(world: World) -> Doubt:
     """Return the doubt that no PodDisruptionBudgets were read, with advice on how to get them."""
     message = "no PodDisruptionBudgets were read: if there is none, add --complete"
     as_read = world.snapshot.before_changes or world.snapshot
-    if PodDisruptionBudget.kind_name in as_read.unreadable_kinds:
+    if as_read.coverage.is_unreadable(PodDisruptionBudget.kind_name):
         message = "no PodDisruptionBudgets were read, as they could not be listed"
     rows = how_to_save_rows(as_read, PodDisruptionBudget.kind_name)
     return Doubt(

@@ -92,7 +92,7 @@ class CachedCluster:
         # A user who may not list all pods gets a snapshot of one namespace, and this question may
         # be about another namespace. And a read that has failed may succeed now.
         last = self._last_read and self._last_read[0]
-        if last and (last.only_namespaces or last.failed_reads):
+        if last and (last.coverage.covered_namespaces or last.coverage.failures):
             is_fresh = False
         if self._last_read is None or (self._cluster.may_have_changed and not is_fresh):
             # Drop the old snapshot first, so that its memory is free for the new one.

@@ -47,7 +47,7 @@ def verify(
         sources, display, namespace=namespace, need=RequiredInput.PODS
     )
     # Files without nodes are accepted, but a denied permission to list nodes is an error.
-    if "Node" in snapshot.unreadable_kinds:
+    if snapshot.coverage.is_unreadable("Node"):
         require_nodes(snapshot, sources)
     from kschedx.answers.pending.verify import verify as build_report
     from kschedx.output.render.text.verify import render_verify

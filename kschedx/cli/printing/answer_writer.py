@@ -87,7 +87,7 @@ class AnswerWriter:
             self._start_bar("simulating" if settled is Settled.VERDICT else "searching for fixes")
 
         shows_card = self._output is PageFormat.TEXT and fix is None
-        is_early = shows_card and not self._snapshot.failed_reads and sys.stdout.isatty()
+        is_early = shows_card and not self._snapshot.coverage.failures and sys.stdout.isatty()
         return write if is_early else ignore_unfinished
 
     def require_reads(self, report: SimulationReport | RolloutList) -> None:

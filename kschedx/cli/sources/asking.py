@@ -111,7 +111,7 @@ def _with_keys(snapshot: Snapshot, writes: Sequence[Write], cluster: ClusterConn
         snapshot,
         config_data_keys=keys_by_name,
         config_binary_keys=binary_keys,
-        unreadable_configs=frozenset(name for name in names if name not in keys_by_name),
+        coverage=snapshot.coverage.with_unreadable_objects(set(names) - keys_by_name.keys()),
         immutable_objects=frozenset(immutable),
     )
 

@@ -125,7 +125,7 @@ class LiveCluster:
                 )
         finally:
             cluster.close()
-        if snapshot.only_namespaces:
+        if snapshot.coverage.covered_namespaces:
             from kschedx.input.live.own_rights import read_rights
 
             find_rights = cache(partial(read_rights, self.access.connect))
@@ -139,9 +139,8 @@ class LiveCluster:
         Return None unless `snapshot` came from the live cluster, and that cluster has a metrics
         API.
         """
-        # `is_from_api_server` marks a live cluster, and `unrequested_kinds` has the kinds that were
-        # not read so far.
-        if not (snapshot.is_from_api_server and "PodMetrics" in snapshot.unrequested_kinds):
+        # `is_from_api_server` marks a live cluster.
+        if not (snapshot.is_from_api_server and snapshot.coverage.is_unasked("PodMetrics")):
             return None
         from kschedx.input.live.metrics import read_metrics
 

@@ -299,8 +299,8 @@ def _describe_unread_part(snapshot: Snapshot, *, is_live: bool) -> str:
     """Return the end of the footer for a user without access to the whole cluster; else ""."""
     from kschedx.base.words import inflect, join_names
 
-    namespaces = snapshot.only_namespaces
-    lacks_nodes = "Node" in snapshot.unreadable_kinds or snapshot.has_unread_nodes
+    namespaces = snapshot.coverage.covered_namespaces
+    lacks_nodes = snapshot.coverage.is_unreadable("Node") or snapshot.has_unread_nodes
     unread = ["nodes"] if lacks_nodes else []
     if namespaces:
         unread.append("other namespaces" if unread else "the pods of other namespaces")
@@ -510,8 +510,7 @@ def _print_details(snapshot: Snapshot, setup: Setup) -> None:
     objects = ", ".join(f"{count} {kind}" for kind, count in sorted(counts.items()))
     version = snapshot.version or "unknown"
     print(f"read: {objects}; Kubernetes version {printable(version)}", file=sys.stderr)  # noqa: T201
-    if snapshot.unreadable_kinds:
-        unreadable_kinds = ", ".join(sorted(snapshot.unreadable_kinds))
+    if unreadable_kinds := ", ".join(snapshot.coverage.unreadable):
         print(f"not read: {printable(unreadable_kinds)}", file=sys.stderr)  # noqa: T201
     from kschedx.replay.engine.scheduler import Ability  # --help must not load the replay
 

@@ -61,7 +61,7 @@ def _with_nodes_for_change(snapshot: Snapshot, sources: Sources) -> Snapshot:
 
     if not snapshot.all(Node):
         from kschedx.answers.question.assumed_nodes import shows_namespace, with_assumed_nodes
-        from kschedx.input.files.coverage import as_dump_of_namespaces
+        from kschedx.input.files.gaps import as_dump_of_namespaces
 
         if sources.filenames and shows_namespace(snapshot):
             snapshot = as_dump_of_namespaces(snapshot)
@@ -96,8 +96,8 @@ def require_whole_objects(snapshot: Snapshot) -> None:
     Only `kschedx why` can use such input, because it can explain the message that the scheduler
     has recorded on a pod.
     """
-    if snapshot.unknown_fields:
-        kind, key = next(iter(snapshot.unknown_fields))
+    if snapshot.coverage.has_excerpts:
+        kind, key = next(iter(snapshot.coverage.excerpts))
         raise KschedxError(
             "fields-not-read",
             f"{snapshot.sources[kind, key]}: not checked: this text lacks fields of "
@@ -110,7 +110,7 @@ def require_whole_objects(snapshot: Snapshot) -> None:
 def _require_kinds(snapshot: Snapshot, need: RequiredInput) -> None:
     """Raise KschedxError if the user lacked permission to list a kind that the command needs."""
     for kind in required_kinds(need):
-        if kind.kind_name in snapshot.unreadable_kinds:
+        if snapshot.coverage.is_unreadable(kind.kind_name):
             raise KschedxError(
                 # A snapshot from files has no context namespace.
                 "essential-unread" if snapshot.context_namespace is None else "forbidden",

@@ -183,7 +183,7 @@ def may_need_priority(evidence: Evidence) -> bool:
         return False
     if evidence.pod.status.nominated_node_name:  # it waits for its victims
         return False
-    priorities_are_known = PRIORITY not in evidence.snapshot.unknown_fields_in(Pod)
+    priorities_are_known = PRIORITY not in evidence.snapshot.coverage.unknown_fields_in(Pod)
     return priorities_are_known and _lacks_room(evidence) and _is_blocked_by_pods(evidence)
 
 
@@ -345,7 +345,9 @@ def _lack_of_victims(evidence: Evidence) -> _LackOfVictims | None:
         return _LackOfVictims.DEVICES if lacks_devices else None
     # If the input hides the priorities of pods, only the real scheduler's message can confirm that
     # none is lower.
-    is_assumed = evidence.pod.priority > 0 and PRIORITY in evidence.snapshot.unknown_fields_in(Pod)
+    is_assumed = (
+        evidence.pod.priority > 0 and PRIORITY in evidence.snapshot.coverage.unknown_fields_in(Pod)
+    )
     if is_assumed and "No preemption victims" not in evidence.message_agreement.recorded:
         return None
     return _LackOfVictims.NONE_LOWER

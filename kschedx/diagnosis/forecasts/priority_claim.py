@@ -39,7 +39,7 @@ def outranks_running_pods(evidence: Evidence) -> bool:
     """Return whether any pod on a node has, or may have, a lower priority than this pod."""
     snapshot = evidence.snapshot
     priority = evidence.pod.priority
-    if snapshot.lacks_pods or PRIORITY in snapshot.unknown_fields_in(Pod):
+    if snapshot.coverage.lacks_pods or PRIORITY in snapshot.coverage.unknown_fields_in(Pod):
         return priority > 0  # assume that the unknown pods have the default priority, 0
     return evidence.cluster.cached_for_pods(_has_pod_below, priority)
 

@@ -47,7 +47,7 @@ def fate_of_victims(
     The replacements are scheduled once `pod` has that node, and all terminating pods are gone.
     """
     victims = [victim.pod for victim in chosen.victims]
-    has_unknown_fields = bool(cluster.snapshot.unknown_fields)
+    has_unknown_fields = cluster.snapshot.coverage.has_excerpts
     if has_unknown_fields or len(victims) > _MAX_VICTIMS:
         return VictimsFate(Fate.UNKNOWN)
     if bare_pod_count := sum(owner_of(victim.metadata) is None for victim in victims):

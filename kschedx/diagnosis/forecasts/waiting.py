@@ -88,7 +88,11 @@ class WaitingSimulations:
         from kschedx.replay.simulate.waiting_forecast import forecast_waiting
 
         snapshot = self.cluster.snapshot
-        if owner in self._forecast_by_owner or snapshot.unknown_fields or snapshot.lacks_pods:
+        if (
+            owner in self._forecast_by_owner
+            or snapshot.coverage.has_excerpts
+            or snapshot.coverage.lacks_pods
+        ):
             return self._forecast_by_owner.get(owner)
         self._forecast_by_owner[owner] = None
         before = self.control_plane.initial_state(snapshot)

@@ -34,6 +34,7 @@ from kschedx.model.cluster.workloads.revisions import (
 )
 from kschedx.model.cluster.workloads.workload_progress import active_pods
 from kschedx.model.snapshot.admission.unread_fields import with_unread_fields_of
+from kschedx.model.snapshot.coverage import Omission
 from kschedx.model.snapshot.snapshot import Snapshot
 
 MAX_AGE_SECONDS: Final = 14 * 86400
@@ -112,7 +113,11 @@ class Period(Record):
 def shows_history(evidence: Evidence) -> bool:
     """Return whether the snapshot is complete and unedited enough to show past changes."""
     snapshot = evidence.snapshot
-    return not (snapshot.lacks_history or snapshot.unknown_fields or snapshot.has_what_if_changes)
+    return not (
+        snapshot.coverage.lacks(Omission.HISTORY)
+        or snapshot.coverage.has_excerpts
+        or snapshot.has_what_if_changes
+    )
 
 
 def runs_as_revisions(workload: Workload, snapshot: Snapshot) -> list[Revision]:

@@ -145,7 +145,9 @@ def find_actor(need: Need, asker: Pod, cluster: ClusterView) -> Actor:
     search = _SPECIAL_SEARCHES.get(need.kind, _search_by_name)
     matches = list(search(unidentified, asker, snapshot))
     if not matches:
-        all_pods_read = not snapshot.only_namespaces and snapshot.was_read(Pod, "kube-system")
+        all_pods_read = not snapshot.coverage.covered_namespaces and snapshot.was_read(
+            Pod, "kube-system"
+        )
         would_be_found = bool(known.workload_name_pattern) or _is_overdue_startup_taint(need)
         if would_be_found and all_pods_read and not (known.may_be_hidden or snapshot.redacted):
             return replace(unidentified, state=ActorState.ABSENT)

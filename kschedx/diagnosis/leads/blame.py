@@ -96,7 +96,7 @@ def lead_about_idle_actor(actor: Actor, evidence: Evidence) -> Lead:
     if rows:
         return _lead_about_silent_actor("actor-idle", actor, evidence, "runs but is overdue", *rows)
     # Neither a pod nor a Lease of the actor was found, so all that is known is that it is late.
-    if Lease.kind_name in evidence.snapshot.unreadable_kinds and not actor.need.duty.per_node:
+    if evidence.snapshot.coverage.is_unreadable(Lease.kind_name) and not actor.need.duty.per_node:
         rows.append(Row(Label.UNSURE, f"whether {actor.name} has a leader: Leases were not read"))
     lead = _lead_about_silent_actor("actor-unknown", actor, evidence, "is overdue", *rows)
     return replace(lead, certainty=Certainty.POSSIBLE)

@@ -89,7 +89,7 @@ def _describe_missing_input(lacks: tuple[str, ...], recorded: str) -> str:
 def describe_missing_fields(pod: Pod, snapshot: Snapshot) -> tuple[str, ...]:
     """Return words for the main fields that a replay of the pod needs and the input lacks."""
     unknown_in_pod = snapshot.unknown_fields_of(pod)
-    unknown_in_nodes = snapshot.unknown_fields_in(Node)
+    unknown_in_nodes = snapshot.coverage.unknown_fields_in(Node)
     missing = [text for path, text in _FIELD_DESCRIPTIONS[Pod].items() if path in unknown_in_pod]
     if unknown.CONTAINERS in unknown_in_pod and unknown.VOLUMES in unknown_in_pod:
         missing = ["the pod's spec"]
@@ -103,14 +103,14 @@ def describe_missing_fields(pod: Pod, snapshot: Snapshot) -> tuple[str, ...]:
     missing += [
         text for path, text in _FIELD_DESCRIPTIONS[Node].items() if path in unknown_in_nodes
     ]
-    if not missing and snapshot.unknown_fields_in(Pod):
+    if not missing and snapshot.coverage.unknown_fields_in(Pod):
         return (OTHER_RULES,)
     return tuple(missing)
 
 
 def has_all_node_fields(snapshot: Snapshot) -> bool:
     """Return whether the input has all fields of its nodes that decide a replay."""
-    return snapshot.unknown_fields_in(Node).isdisjoint(_FIELD_DESCRIPTIONS[Node])
+    return snapshot.coverage.unknown_fields_in(Node).isdisjoint(_FIELD_DESCRIPTIONS[Node])
 
 
 def gap_in(attempt: Attempt, snapshot: Snapshot) -> InputGap | None:
@@ -163,7 +163,7 @@ def _gap_despite_same_reasons(
     attempt: Attempt, recorded: str, lacks: tuple[str, ...], snapshot: Snapshot
 ) -> InputGap | None:
     """Return a gap if the replay may agree with the recorded message only by chance."""
-    unknown_in_nodes = snapshot.unknown_fields_in(Node)
+    unknown_in_nodes = snapshot.coverage.unknown_fields_in(Node)
     for path, reason in _REASONS_FROM_MISSING_FIELDS:
         if path in unknown_in_nodes and reason in recorded:
             return InputGap.of(lacks)

@@ -77,7 +77,7 @@ def use_rows(evidence: Evidence, used_by: Iterable[Row] = ()) -> Iterable[Row]:
     There are no "In use" rows unless nodes lack a resource and the cluster has a metrics API.
     """
     snapshot = evidence.snapshot
-    if not (snapshot.all(PodMetrics) or PodMetrics.kind_name in snapshot.unreadable_kinds):
+    if not (snapshot.all(PodMetrics) or snapshot.coverage.is_unreadable(PodMetrics.kind_name)):
         return used_by
     shortage = evidence.shortage
     if shortage is None or shortage.resource == PODS:

@@ -26,22 +26,19 @@ from kschedx.base.words import format_count, join_names, printable
 from kschedx.input.files.limits import ByteBudget
 from kschedx.input.files.old_versions import to_current_version, with_original_version
 from kschedx.input.files.saved_annotations import (
-    ASKED,
     ASKED_IN_NAMESPACES,
-    COMPLETE,
-    HISTORY,
-    LACKS_PODS,
+    LACKING_CONFIGS,
     LACKS_WARNINGS,
     LIST_ANNOTATIONS,
     NAMESPACES,
     REDACTED,
     SAVED_KEYS,
-    SWITCHES,
     TAKEN_AT,
-    UNREAD,
     VERSION,
     annotations_to_facts,
+    parse_lacking_configs,
 )
+from kschedx.input.files.saved_coverage import annotated_names, coverage_of
 from kschedx.model.api.convert import WrongTypeError, convert, keep_string_spellings
 from kschedx.model.api.meta import DEFAULT_NAMESPACE, Object, ObjectMeta
 from kschedx.model.api.metrics import PodMetrics
@@ -61,7 +58,14 @@ from kschedx.model.snapshot.other_objects import (
     without_unrelated_custom_objects,
 )
 from kschedx.model.snapshot.quoted_commands import needs_original, with_commands_hidden
-from kschedx.model.snapshot.snapshot import Original, Snapshot, Source, decode_original, key_of
+from kschedx.model.snapshot.snapshot import (
+    Original,
+    Snapshot,
+    Source,
+    decode_original,
+    key_of,
+    namespaces_by_kind,
+)
 
 _NEVER_REPORTED: Final = frozenset(("Secret", "ConfigMap"))
 """Kinds that are skipped without a note, because every cluster dump contains them."""
@@ -333,15 +337,17 @@ class SnapshotBuilder:
         """Return the objects of a kind that were added so far, by key."""
         return self._objects.get(kind, {})  # type: ignore[return-value]
 
-    def namespaces_by_kind(self) -> dict[type[Object], frozenset[str]]:
+    def namespaces_by_kind(self) -> dict[str, frozenset[str]]:
         """Return the namespaces in which each kind was read so far."""
-        by_kind = dict(Snapshot(self._objects).namespaces_read or {})
+        by_kind = namespaces_by_kind(self._objects)
         for kind, namespaces in self._listed_namespaces.items():
-            by_kind[kind] = by_kind.get(kind, frozenset()) | namespaces
-        for name in self._annotated_names(ASKED_IN_NAMESPACES) if self.reads_link_ends else ():
+            by_kind[kind.kind_name] = by_kind.get(kind.kind_name, frozenset()) | namespaces
+        for name in (
+            annotated_names(self._annotations, ASKED_IN_NAMESPACES) if self.reads_link_ends else ()
+        ):
             if name in kinds.LINK_END_BY_NAME:
                 link_end = kinds.LINK_END_BY_NAME[name]
-                by_kind[link_end.type] = frozenset(self._annotated_names(NAMESPACES))
+                by_kind[link_end.name] = frozenset(annotated_names(self._annotations, NAMESPACES))
         return by_kind
 
     @property
@@ -472,28 +478,29 @@ class SnapshotBuilder:
         `complete` declares that the input has every object of the cluster.
         """
         annotations = self._annotations
-        is_complete = complete or annotations.get(COMPLETE) == "true"
-        is_saved = self._was_saved_by_kschedx()
+        lacking_configs = parse_lacking_configs(annotations.get(LACKING_CONFIGS, "{}"))
         snapshot = Snapshot(
             objects=self._objects,
-            complete=is_complete,
-            only_namespaces=() if is_complete else self._annotated_names(NAMESPACES),
-            unreadable_kinds=frozenset(self._annotated_names(UNREAD)),
-            unrequested_kinds=self._kinds_not_asked_for(complete=complete),
+            coverage=coverage_of(
+                annotations,
+                self.namespaces_by_kind(),
+                complete=complete,
+                with_link_ends=self.reads_link_ends,
+            ),
             version=annotations.get(VERSION) or self._newest_kubelet(),
             taken_at=annotations.get(TAKEN_AT),
             saved_on=_format_time(annotations.get(TAKEN_AT, "")),
             redacted=annotations.get(REDACTED) == "true",
-            may_lack_fields=is_saved,
-            lacks_history=is_saved and HISTORY not in annotations,
-            lacks_injector_annotations=is_saved and SWITCHES not in annotations,
-            lacks_pods=LACKS_PODS in annotations and not complete,
-            lacks_warning_events=LACKS_WARNINGS in annotations,
+            # Another file may have an object that was missing when the snapshot was taken.
+            config_data_keys={
+                address: keys
+                for address, keys in lacking_configs.items()
+                if address not in self._unread_objects
+            },
             other_config_maps=frozenset(self._other_config_maps),
             sources=self._sources,
             original_documents=self._originals,
             untyped_objects=self._unread_objects,
-            namespaces_read=self.namespaces_by_kind(),
         )
         # Custom resources that turn out to own nothing and report nothing count as skipped.
         snapshot, unrelated = without_unrelated_custom_objects(with_relevant_events(snapshot))
@@ -508,31 +515,6 @@ class SnapshotBuilder:
         return replace(
             snapshot, notes=notes, warnings=warnings, minor_notes=frozenset(self._minor_notes)
         )
-
-    def _annotated_names(self, key: str) -> tuple[str, ...]:
-        """Return the names that an annotation of the List has, separated by commas."""
-        names = (name.strip() for name in self._annotations.get(key, "").split(","))
-        return tuple(sorted(filter(None, names)))
-
-    def _was_saved_by_kschedx(self) -> bool:
-        """Return whether any of the input is a file from `kschedx snapshot`."""
-        return UNREAD in self._annotations or TAKEN_AT in self._annotations
-
-    def _kinds_not_asked_for(self, *, complete: bool) -> frozenset[str]:
-        """Return the kinds that were not looked for, now or when the file was saved.
-
-        An older kschedx knew fewer kinds, so even a complete snapshot says nothing about these.
-        `complete` is the user's word that the cluster has no other objects.
-        """
-        link_ends = frozenset(kind.name for kind in kinds.LISTED_LINK_ENDS)
-        skipped = frozenset() if self.reads_link_ends else link_ends
-        claims_all = self._annotations.get(COMPLETE) == "true" or NAMESPACES in self._annotations
-        if complete or not claims_all:
-            return skipped
-        if not self._was_saved_by_kschedx():
-            return skipped
-        asked = set(self._annotated_names(ASKED))
-        return skipped | (link_ends.union(kind.name for kind in kinds.ADD_ONS) - asked)
 
     def _newest_kubelet(self) -> str | None:
         """Return the newest kubelet version. The API server is at least as new."""

@@ -43,7 +43,7 @@ def mark_namespaces(documents: Sequence[Any], builder: SnapshotBuilder) -> None:
     # kube-public has no pods.
     has_only_some_namespaces = all(pod_lists) or len(pod_lists) <= _DEFAULT_NAMESPACE_COUNT
     if has_only_some_namespaces:
-        for namespace in builder.namespaces_by_kind().get(Pod, ()):
+        for namespace in builder.namespaces_by_kind().get(Pod.kind_name, ()):
             builder.mark_listed(BY_TYPE[Pod], namespace)
 
 

@@ -18,6 +18,7 @@ from kschedx.model.api.pod import Pod
 from kschedx.model.api.release import Release
 from kschedx.model.snapshot.admission.admit import with_admission
 from kschedx.model.snapshot.admission.defaults import with_defaults
+from kschedx.model.snapshot.coverage import Omission
 from kschedx.model.snapshot.snapshot import Snapshot
 
 _MAX_NOTES: Final = 10
@@ -52,7 +53,7 @@ def read_files(  # noqa: PLR0913 - the keyword parameters are independent option
     Raises KschedxError if there is no object to read.
     """
     # These are imported here so that a command on a live cluster does not have to load them.
-    from kschedx.input.files import coverage
+    from kschedx.input.files import gaps
     from kschedx.input.files.builder import SnapshotBuilder
     from kschedx.input.files.decode import read_long_file
     from kschedx.input.files.pasted_text import DocumentReader
@@ -70,8 +71,8 @@ def read_files(  # noqa: PLR0913 - the keyword parameters are independent option
         elif not read_long_file(source, max_bytes, builder):  # Stream the file if possible.
             for document in load_documents(source, max_bytes, on_read=on_read):
                 reader.read(document)
-    snapshot = coverage.mark_devices_unread(reader.snapshot(complete=complete))
-    snapshot = coverage.mark_owners_unread(snapshot)
+    snapshot = gaps.mark_devices_unread(reader.snapshot(complete=complete))
+    snapshot = gaps.mark_owners_unread(snapshot)
 
     # Metrics alone are of use only as an addition to another snapshot.
     has_objects = any(
@@ -82,17 +83,15 @@ def read_files(  # noqa: PLR0913 - the keyword parameters are independent option
     if added_to is not None:
         return snapshot
 
-    pods_note = coverage.describe_missing_pods(snapshot, builder.listed_in(Pod))
+    pods_note = gaps.describe_missing_pods(snapshot, builder.listed_in(Pod))
     gap_notes = (
-        coverage.describe_missing_nodes(snapshot),
+        gaps.describe_missing_nodes(snapshot),
         pods_note,
-        coverage.describe_missing_node_pools(snapshot),
+        gaps.describe_missing_node_pools(snapshot),
     )
-    return replace(
-        snapshot,
-        notes=(*filter(None, gap_notes), *snapshot.notes),
-        lacks_pods=bool(pods_note) or snapshot.lacks_pods,
-    )
+    if pods_note:
+        snapshot = replace(snapshot, coverage=snapshot.coverage.with_omission(Omission.SOME_PODS))
+    return replace(snapshot, notes=(*filter(None, gap_notes), *snapshot.notes))
 
 
 def _no_objects_error(sources: Sequence[str | Document], notes: Sequence[str]) -> KschedxError:

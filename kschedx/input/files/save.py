@@ -28,7 +28,10 @@ from kschedx.input.files.saved_annotations import (
     ASKED,
     ASKED_IN_NAMESPACES,
     COMPLETE,
+    CONFIGS_ASKED,
     HISTORY,
+    LACKING_CONFIGS,
+    LACKING_CONFIGS_IN,
     LACKS_PODS,
     LACKS_WARNINGS,
     NAMESPACES,
@@ -36,8 +39,10 @@ from kschedx.input.files.saved_annotations import (
     SWITCHES,
     TAKEN_AT,
     UNREAD,
+    UNREAD_CONFIGS,
     VERSION,
     facts_to_annotations,
+    format_lacking_configs,
 )
 from kschedx.input.redact import public_words
 from kschedx.model.api.node import Node, shorten_image_digest
@@ -48,6 +53,7 @@ from kschedx.model.snapshot.allow_list import (
     apply_allow_list,
     apply_allow_list_with_messages,
 )
+from kschedx.model.snapshot.coverage import InputCoverage, Omission
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.model.snapshot.texts import TextCategory
 
@@ -69,28 +75,35 @@ def trim_snapshot(snapshot: Snapshot, *, with_messages: bool = False) -> Snapsho
     With `with_messages`, the messages of events and conditions are kept too.
     """
     trim = apply_allow_list_with_messages if with_messages else apply_allow_list
-    if not snapshot.may_lack_fields:  # it does not come from a saved file itself
+    if not snapshot.coverage.lacks(
+        Omission.UNSAVED_FIELDS
+    ):  # it does not come from a saved file itself
         # In a saved file, a missing allowVolumeExpansion means "unknown", because older files lack
         # the field. So write an explicit false where it is known to be unset.
         snapshot = snapshot.with_objects(
             replace(item, allow_volume_expansion=bool(item.allow_volume_expansion))
             for item in snapshot.all(StorageClass).values()
         )
+    read = snapshot.coverage
+    coverage = InputCoverage(
+        complete=read.complete,
+        unreadable_kinds=read.unreadable_kinds & {kind.name for kind in kinds.SAVED},
+        unrequested_kinds=read.unrequested_kinds,
+        namespaces_read=read.namespaces_read if read.only_namespaces else None,
+        only_namespaces=read.only_namespaces,
+        # The allow-list also drops the times and values of recent changes.
+        omissions=read.omissions | {Omission.UNSAVED_FIELDS, Omission.HISTORY},
+        unreadable_objects=read.unreadable_objects,
+        configs_asked=read.configs_asked,
+        namespaces_lacking_configs=read.namespaces_lacking_configs,
+    )
     return Snapshot(
         objects={
             kind: {key: trim(item) for key, item in items.items()}
             for kind, items in snapshot.objects.items()
         },
-        complete=snapshot.complete,
-        unreadable_kinds=snapshot.unreadable_kinds & {kind.name for kind in kinds.SAVED},
-        unrequested_kinds=snapshot.unrequested_kinds,
-        namespaces_read=snapshot.namespaces_read if snapshot.only_namespaces else None,
-        only_namespaces=snapshot.only_namespaces,
-        may_lack_fields=True,
-        lacks_injector_annotations=snapshot.lacks_injector_annotations,
-        lacks_history=True,  # the allow-list drops the times and values of recent changes
-        lacks_pods=snapshot.lacks_pods,
-        lacks_warning_events=snapshot.lacks_warning_events,
+        coverage=coverage,
+        config_data_keys=snapshot.config_data_keys,
         version=_matching_prefix(public_words.VERSION, snapshot.version),
         taken_at=_matching_prefix(public_words.TIME, snapshot.taken_at),
     )
@@ -113,22 +126,28 @@ def encode_snapshot(
     `redacted` marks the file as having pseudonyms in place of names. With `with_tables`, pods and
     nodes are written in the compact format of `tables.py`.
     """
+    coverage = snapshot.coverage
+    lacking = snapshot.config_data_keys
     asked = {kind.name for kind in (*kinds.ADD_ONS, *kinds.LISTED_LINK_ENDS)}
-    asked -= snapshot.unrequested_kinds
+    asked -= coverage.unrequested_kinds
     optional_annotations = {
         # UNREAD is written even if it is empty: it shows that kschedx has saved the file, and so
         # that the objects have only some of their fields.
-        UNREAD: ",".join(sorted(snapshot.unreadable_kinds)),
+        UNREAD: ",".join(sorted(coverage.unreadable_kinds)),
         VERSION: snapshot.version or None,
         TAKEN_AT: snapshot.taken_at or None,
-        COMPLETE: "true" if snapshot.complete else None,
-        ASKED: ",".join(sorted(asked)) if snapshot.complete or snapshot.only_namespaces else None,
-        NAMESPACES: ",".join(snapshot.only_namespaces) or None,
+        COMPLETE: "true" if coverage.complete else None,
+        ASKED: ",".join(sorted(asked)) if coverage.complete or coverage.only_namespaces else None,
+        NAMESPACES: ",".join(coverage.only_namespaces) or None,
         ASKED_IN_NAMESPACES: ",".join(_asked_only_in_namespaces(snapshot)) or None,
-        LACKS_PODS: "true" if snapshot.lacks_pods else None,
-        LACKS_WARNINGS: "true" if snapshot.lacks_warning_events else None,
-        SWITCHES: None if snapshot.lacks_injector_annotations else "true",
-        HISTORY: None if snapshot.lacks_history else "true",
+        LACKS_PODS: "true" if coverage.lacks_pods else None,
+        LACKS_WARNINGS: "true" if coverage.lacks(Omission.SOME_WARNINGS) else None,
+        SWITCHES: None if coverage.lacks(Omission.INJECTOR_ANNOTATIONS) else "true",
+        HISTORY: None if coverage.lacks(Omission.HISTORY) else "true",
+        CONFIGS_ASKED: "true" if coverage.configs_asked else None,
+        LACKING_CONFIGS: format_lacking_configs(lacking) if lacking else None,
+        LACKING_CONFIGS_IN: ",".join(sorted(coverage.namespaces_lacking_configs)) or None,
+        UNREAD_CONFIGS: ",".join(map("/".join, sorted(coverage.unreadable_objects))) or None,
         REDACTED: "true" if redacted else None,
     }
     annotations = {key: value for key, value in optional_annotations.items() if value is not None}
@@ -147,9 +166,11 @@ def encode_snapshot(
 
 def _asked_only_in_namespaces(snapshot: Snapshot) -> Iterator[str]:
     """Yield the kinds at the ends of links that were listed in all of `only_namespaces`."""
-    for kind in kinds.LISTED_LINK_ENDS if snapshot.only_namespaces else ():
-        is_read = all(snapshot.was_read(kind.type, name) for name in snapshot.only_namespaces)
-        if is_read and kind.name in snapshot.unrequested_kinds:
+    for kind in kinds.LISTED_LINK_ENDS if snapshot.coverage.only_namespaces else ():
+        is_read = all(
+            snapshot.was_read(kind.type, name) for name in snapshot.coverage.only_namespaces
+        )
+        if is_read and kind.name in snapshot.coverage.unrequested_kinds:
             yield kind.name
 
 

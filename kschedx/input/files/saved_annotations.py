@@ -46,17 +46,28 @@ ASKED: Final = "kschedx.io/asked"
 So a kind that is newer than the file does not count as absent from the cluster.
 """
 NAMESPACES: Final = "kschedx.io/namespaces"
-"""Stores `Snapshot.only_namespaces`."""
+"""Stores `InputCoverage.only_namespaces`."""
 ASKED_IN_NAMESPACES: Final = "kschedx.io/asked-in-namespaces"
 """The kinds that were listed in those namespaces, and whose objects in others may matter too."""
 LACKS_WARNINGS: Final = "kschedx.io/lacks-warnings"
-"""Stores `Snapshot.lacks_warning_events`."""
+"""Stores `Omission.SOME_WARNINGS`."""
 LACKS_PODS: Final = "kschedx.io/lacks-pods"
-"""Stores `Snapshot.lacks_pods`."""
+"""Stores `Omission.SOME_PODS`."""
 SWITCHES: Final = "kschedx.io/switches"
 """Is "true" if the annotations that configure sidecar injectors were saved."""
 HISTORY: Final = "kschedx.io/history"
 """Is "true" if the times and the earlier values of recent changes were saved."""
+CONFIGS_ASKED: Final = "kschedx.io/configs-asked"
+"""Stores `InputCoverage.configs_asked`."""
+LACKING_CONFIGS: Final = "kschedx.io/lacking-configs"
+"""A JSON object with the required ConfigMaps and Secrets that are gone or lack a required key.
+
+It maps "KIND/NAMESPACE/NAME" to null for one that is gone, and else to the names of its keys.
+"""
+LACKING_CONFIGS_IN: Final = "kschedx.io/lacking-configs-in"
+"""Stores `InputCoverage.namespaces_lacking_configs`."""
+UNREAD_CONFIGS: Final = "kschedx.io/unread-configs"
+"""The "KIND/NAMESPACE/NAME" of the required ConfigMaps and Secrets that could not be read."""
 REDACTED: Final = "kschedx.io/redacted"
 """Is "true" if names and other strings are replaced by pseudonyms."""
 
@@ -73,6 +84,10 @@ LIST_ANNOTATIONS: Final = (
     LACKS_PODS,
     SWITCHES,
     HISTORY,
+    CONFIGS_ASKED,
+    LACKING_CONFIGS,
+    LACKING_CONFIGS_IN,
+    UNREAD_CONFIGS,
 )
 
 _PLACE_OF_TRAIT: Final = lazy_compile(r"(/(initC|c)ontainers/[0-9]{1,4})?")
@@ -208,3 +223,32 @@ def facts_to_annotations[T: Object](item: T) -> T:
         if value != getattr(NO_FACTS, fact.field):
             annotations[key] = fact.format(value)
     return replace(item, metadata=replace(metadata, annotations=annotations, facts=NO_FACTS))
+
+
+def format_lacking_configs(keys_by_address: Mapping[tuple[str, str, str], Any]) -> str:
+    """Return the value of LACKING_CONFIGS for `Snapshot.config_data_keys`."""
+    by_name = {
+        "/".join(address): None if keys is None else sorted(keys)
+        for address, keys in sorted(keys_by_address.items())
+    }
+    return json.encode(by_name).decode()
+
+
+def parse_lacking_configs(text: str) -> dict[tuple[str, str, str], frozenset[str] | None]:
+    """Return `Snapshot.config_data_keys` for the value of LACKING_CONFIGS. Raises KschedxError."""
+    try:
+        by_name = json.decode(text, type=dict[str, frozenset[str] | None])
+    except ValueError as error:
+        raise KschedxError(
+            "wrong-type",
+            printable(f"the annotation {LACKING_CONFIGS} cannot be read: {error}"),
+            hint="take the snapshot again",
+        ) from error
+    return {parse_address(name): keys for name, keys in by_name.items()}
+
+
+def parse_address(text: str) -> tuple[str, str, str]:
+    """Return the three parts of "KIND/NAMESPACE/NAME"."""
+    kind, _, key = text.partition("/")
+    namespace, _, name = key.partition("/")
+    return kind, namespace, name

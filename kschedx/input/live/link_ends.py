@@ -36,7 +36,8 @@ def read_link_ends(
     def with_results(cluster: Snapshot) -> Snapshot:
         for result in results:
             cluster = _with_list(cluster, result, lister.originals)
-        return replace(cluster, failed_reads={**cluster.failed_reads, **lister.failed_reads})
+        failed = {**cluster.coverage.failed_reads, **lister.failed_reads}
+        return replace(cluster, coverage=replace(cluster.coverage, failed_reads=failed))
 
     before_changes = snapshot.before_changes and with_results(snapshot.before_changes)
     return replace(with_results(snapshot), before_changes=before_changes)
@@ -68,7 +69,7 @@ def _with_list(
     """Return the cluster with the result of one list. An object from --with keeps its place."""
     kind = result.kind
     if result.objects is None:
-        return replace(cluster, unreadable_kinds=cluster.unreadable_kinds | {kind.name})
+        return cluster.with_unreadable(kind.name)
     stored = cluster.all(kind.type)
     listed = {key: item for key, item in result.objects.items() if key not in stored}
     # The simulated API server merges a manifest into the whole object. The items of a list lack
@@ -80,12 +81,12 @@ def _with_list(
     }
     if cluster.dry_run_answers is not None:
         documents = {}  # the dry runs were sent without them, and would no longer match the writes
-    read_in = dict(cluster.namespaces_read or {})
-    read_in[kind.type] = read_in.get(kind.type, frozenset()) | {result.namespace}
+    read_in = dict(cluster.coverage.namespaces_read or {})
+    read_in[kind.name] = read_in.get(kind.name, frozenset()) | {result.namespace}
+    unrequested = cluster.coverage.unrequested_kinds - (set() if result.namespace else {kind.name})
     return replace(
         cluster,
         objects={**cluster.objects, kind.type: {**listed, **stored}},
         untyped_objects={**cluster.untyped_objects, **documents},
-        namespaces_read=read_in,
-        unrequested_kinds=cluster.unrequested_kinds - (set() if result.namespace else {kind.name}),
+        coverage=replace(cluster.coverage, namespaces_read=read_in, unrequested_kinds=unrequested),
     )

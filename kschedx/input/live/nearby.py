@@ -58,6 +58,7 @@ from kschedx.model.api.workloads.deployment import Deployment
 from kschedx.model.api.workloads.job import CronJob
 from kschedx.model.ecosystem.event_phrases import Meaning, phrases_in
 from kschedx.model.snapshot.bare_names import BARE_KINDS, full_names
+from kschedx.model.snapshot.coverage import Omission
 from kschedx.model.snapshot.events import (
     FAILED_CREATE,
     PREEMPTED,
@@ -277,8 +278,7 @@ def with_creation_failures(snapshot: Snapshot, lister: Lister) -> Snapshot:
     result = lister.select(_EVENT_KIND, namespace, f"reason={FAILED_CREATE}")
     if result.objects is None:
         return replace(
-            snapshot,
-            unreadable_kinds=snapshot.unreadable_kinds | {Event.kind_name},
+            snapshot.with_unreadable(Event.kind_name),
             notes=(*snapshot.notes, f"{result.failure_reason}: events"),
         )
     return with_relevant_events(snapshot.with_objects(result.objects.values()))
@@ -394,12 +394,13 @@ def _with_events(
     # replicas show that.
     at_maximum = {event.namespace for event in events.values() if _reports_maximum(event)}
     events.update(_read_events_by_reason(lister, at_maximum, TRIGGERED_SCALE_UP))
+    coverage = snapshot.coverage.with_unreadable(unread)
+    coverage = coverage.with_omission(Omission.SOME_WARNINGS, applies=lacks_warnings)
+    read_in = {**(coverage.namespaces_read or {}), Event.kind_name: frozenset(read_namespaces)}
     return replace(
         snapshot,
         objects={**snapshot.objects, Event: events},
-        unreadable_kinds=snapshot.unreadable_kinds | unread,
-        lacks_warning_events=lacks_warnings,
-        namespaces_read={**(snapshot.namespaces_read or {}), Event: frozenset(read_namespaces)},
+        coverage=replace(coverage, namespaces_read=read_in),
         notes=(*snapshot.notes, *sorted(notes)),
     )
 

@@ -52,7 +52,7 @@ def with_custom_owners(  # noqa: PLR0913 - what the question needs, and what it 
     """Add the custom owners of `subjects` up to the top, and the objects of the target's kind.
 
     With `everything`, add all objects of those kinds, and of each custom kind that has a Warning.
-    A kind that cannot be read is added to `Snapshot.unreadable_kinds`, such as
+    A kind that cannot be read is added to `InputCoverage.unreadable_kinds`, such as
     "Ledger.example.com".
     """
     target_kinds = list(custom_kinds_called(target.kind_word, lister))
@@ -102,7 +102,7 @@ def with_custom_owners(  # noqa: PLR0913 - what the question needs, and what it 
     return replace(
         snapshot,
         objects={**snapshot.objects, OtherObject: owners},
-        unreadable_kinds=snapshot.unreadable_kinds | unread_kinds,
+        coverage=snapshot.coverage.with_unreadable(unread_kinds),
         notes=(*snapshot.notes, *notes),
     )
 

@@ -50,6 +50,7 @@ from kschedx.model.api.workloads.deployment import Deployment
 from kschedx.model.api.workloads.job import CronJob
 from kschedx.model.ecosystem.drift import DRIFT_RULES
 from kschedx.model.snapshot import kinds
+from kschedx.model.snapshot.coverage import InputCoverage, Omission
 from kschedx.model.snapshot.quoted_commands import with_commands_hidden
 from kschedx.model.snapshot.snapshot import Snapshot
 
@@ -79,9 +80,9 @@ def read_cluster(  # noqa: PLR0913 - what a command needs of the cluster
 ) -> Snapshot:
     """Read every object that affects scheduling, without applying kschedx's defaults.
 
-    Kinds that cannot be read are listed in `Snapshot.unreadable_kinds`, and in `failed_reads` too
-    if the reason is a passing one. Raises KschedxError if the server cannot be used, or if a kind
-    in `essential` cannot be read.
+    The snapshot's coverage has the kinds that cannot be read, and says if the reason is a passing
+    one. Raises KschedxError if the server cannot be used, or if a kind in `essential` cannot be
+    read.
 
     RBAC may forbid listing all pods. Then only those of `namespaces` are read in which it allows
     that, or `default_namespace` if they turn out to be the names of kinds.
@@ -117,12 +118,12 @@ def read_cluster(  # noqa: PLR0913 - what a command needs of the cluster
                 cluster.display_name, results[kind], namespaces if kind is Pod else ()
             )
 
-    snapshot = Snapshot(
-        version=version,
-        taken_at=taken_at,
-        original_documents=lister.originals,
+    coverage = InputCoverage(
         unrequested_kinds=frozenset(kind.name for kind in skipped),
         only_namespaces=tuple(sorted(lister.only_namespaces)),
+    )
+    snapshot = Snapshot(
+        coverage=coverage, version=version, taken_at=taken_at, original_documents=lister.originals
     )
     snapshot = _add_lists(snapshot, all_results)
     if events is None:
@@ -130,7 +131,8 @@ def read_cluster(  # noqa: PLR0913 - what a command needs of the cluster
     else:
         snapshot = with_events_and_owners(snapshot, lister, events)
     snapshot = with_commands_hidden(_with_gitops_applications(snapshot, lister))
-    return replace(snapshot, is_from_api_server=True, failed_reads=lister.failed_reads)
+    coverage = replace(snapshot.coverage, failed_reads=lister.failed_reads)
+    return replace(snapshot, coverage=coverage, is_from_api_server=True)
 
 
 def _kinds_to_skip(lister: Lister, *, with_events: bool, with_operators: bool) -> list[kinds.Kind]:
@@ -257,15 +259,19 @@ def _add_lists(snapshot: Snapshot, results: Sequence[ListResult]) -> Snapshot:
     unreadable_kinds = frozenset(result.kind.name for result in results if result.objects is None)
     # The last line of the answer then says what could not be read.
     is_in_last_line = FORBIDDEN in notes and (
-        snapshot.only_namespaces or "nodes" in unread_by_reason[FORBIDDEN]
+        snapshot.coverage.only_namespaces or "nodes" in unread_by_reason[FORBIDDEN]
     )
+    coverage = replace(
+        snapshot.coverage,
+        complete=not snapshot.coverage.only_namespaces,
+        namespaces_read=None,
+        unreadable_kinds=unreadable_kinds,
+    )
+    lacks_pods = bool(coverage.only_namespaces) and Node.kind_name not in unreadable_kinds
     return replace(
         snapshot,
         objects=objects,
-        complete=not snapshot.only_namespaces,
-        namespaces_read=None,
-        unreadable_kinds=unreadable_kinds,
-        lacks_pods=bool(snapshot.only_namespaces) and Node.kind_name not in unreadable_kinds,
+        coverage=coverage.with_omission(Omission.SOME_PODS, applies=lacks_pods),
         notes=tuple(notes[reason] for reason in sorted(notes)),
         minor_notes=frozenset([notes[FORBIDDEN]] if is_in_last_line else ()),
     )

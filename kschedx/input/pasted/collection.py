@@ -50,6 +50,7 @@ from kschedx.model.api.storage import ObjectReference
 from kschedx.model.ecosystem.event_phrases import SKIPPED_AS_DELETED
 from kschedx.model.snapshot import kinds
 from kschedx.model.snapshot import unknown_fields as unknown
+from kschedx.model.snapshot.coverage import Omission
 from kschedx.model.snapshot.other_objects import is_custom, reduce_to_other_object
 from kschedx.model.snapshot.snapshot import Snapshot, Source, key_of
 
@@ -159,19 +160,25 @@ class PastedTexts:
         snapshot = self._builder.snapshot(complete=complete and not self._files_without_indentation)
         # Nodes do count as listed, because a scheduler's message tells how many there are.
         if snapshot.all(Node):
-            read_in[Node] = frozenset([""])
-        read_in[Event] = (snapshot.namespaces_read or {}).get(Event, frozenset())
-        listed_kinds = {listed_type.kind_name for listed_type in read_in}
-        unread_kinds = {kind.name for kind in kinds.ALL} - _READABLE_KINDS - listed_kinds
+            read_in[Node.kind_name] = frozenset([""])
+        coverage = snapshot.coverage
+        read_in[Event.kind_name] = (coverage.namespaces_read or {}).get(
+            Event.kind_name, frozenset()
+        )
+        # If any object comes from text, the kinds that text cannot show count as not asked for.
+        unread_kinds = {kind.name for kind in kinds.ALL} - _READABLE_KINDS - read_in.keys()
+        coverage = replace(
+            coverage,
+            namespaces_read=read_in,
+            unrequested_kinds=coverage.unrequested_kinds.union(
+                unread_kinds if self._unknown_fields else ()
+            ),
+            unknown_fields=self._unknown_fields,
+        )
+        lacks_pods = not (coverage.complete or Pod.kind_name in read_in)
         return replace(
             snapshot,
-            namespaces_read=read_in,
-            # If any object comes from text, the kinds that text cannot show count as not asked for.
-            unrequested_kinds=snapshot.unrequested_kinds | unread_kinds
-            if self._unknown_fields
-            else snapshot.unrequested_kinds,
-            unknown_fields=self._unknown_fields,
-            lacks_pods=not (snapshot.complete or Pod in read_in),
+            coverage=coverage.with_omission(Omission.SOME_PODS, applies=lacks_pods),
             taken_at=snapshot.taken_at or timestamp_before(now, 0),
             notes=(
                 self._summary(joined.nameless_dropped),

@@ -54,6 +54,7 @@ from kschedx.model.snapshot.admission.field_owners import possible_deploy_tools,
 from kschedx.model.snapshot.admission.saved_links import with_links_saved, with_other_names
 from kschedx.model.snapshot.allow_list import ANNOTATIONS, Rewriter, fields_of_types
 from kschedx.model.snapshot.config_maps import read_status, rename_node_groups
+from kschedx.model.snapshot.coverage import Omission
 from kschedx.model.snapshot.events import with_relevant_events
 from kschedx.model.snapshot.group_members import group_creator, group_members, with_group_label
 from kschedx.model.snapshot.kueue_settings import KUEUE_FILE, encode_settings, parse_settings
@@ -362,18 +363,21 @@ class Redaction:
             objects[kind] = {key_of(item): item for item in redacted.values()}
             if kind is Pod:
                 self._pod_keys = {key: key_of(item) for key, item in redacted.items()}
+        lacking_in = plain.coverage.namespaces_lacking_configs.union(
+            namespace for _, namespace, _ in plain.config_data_keys
+        )
+        coverage = replace(
+            plain.coverage,
+            unrequested_kinds=plain.coverage.unrequested_kinds
+            | {kind.kind_name for kind in dropped},
+            namespaces_read=None,
+            only_namespaces=tuple(sorted(map(self.name, plain.coverage.only_namespaces))),
+            omissions=plain.coverage.omissions - {Omission.SOME_WARNINGS},
+            unreadable_objects=frozenset(),
+            namespaces_lacking_configs=frozenset(map(self.name, lacking_in)),
+        )
         self.snapshot = Snapshot(
-            objects=objects,
-            complete=plain.complete,
-            unreadable_kinds=plain.unreadable_kinds,
-            only_namespaces=tuple(sorted(map(self.name, plain.only_namespaces))),
-            lacks_pods=plain.lacks_pods,
-            unrequested_kinds=plain.unrequested_kinds | {kind.kind_name for kind in dropped},
-            version=plain.version,
-            taken_at=plain.taken_at,
-            redacted=True,
-            lacks_history=True,
-            lacks_injector_annotations=plain.lacks_injector_annotations,
+            objects, coverage, version=plain.version, taken_at=plain.taken_at, redacted=True
         )
         """The redacted snapshot, with the objects in their original order."""
 
@@ -437,7 +441,7 @@ def _collect_strings(snapshot: Snapshot, kept: Collection[str]) -> Collector:
             collected.text(item.name, role)
             collected.text(item.namespace, "namespace")
             collect(item)
-    for namespace in snapshot.only_namespaces:  # an empty one is in no object
+    for namespace in snapshot.coverage.only_namespaces:  # an empty one is in no object
         collected.text(namespace, "namespace")
     return collected
 

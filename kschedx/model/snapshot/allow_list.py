@@ -582,7 +582,7 @@ apply_older_allow_list: Final = Rewriter(
 )
 """Like `apply_allow_list`, but it also removes the annotations that configure sidecar injectors.
 
-Older snapshot files lack these (see `Snapshot.lacks_injector_annotations`), so they must not count
+Older snapshot files lack these (see `Omission.INJECTOR_ANNOTATIONS`), so they must not count
 when an object from such a file is compared with a manifest.
 """
 apply_allow_list_with_messages: Final = Rewriter(

@@ -294,7 +294,7 @@ def predates(event: Event, item: Object, snapshot: Snapshot) -> bool:
     """Return whether an Event is older than `item`, and so is about an earlier namesake."""
     created = (item.metadata.creation_timestamp or "")[:_LENGTH_TO_SECONDS]
     # Pasted output of kubectl, which has unknown fields, gives only estimates of times.
-    if snapshot.unknown_fields:
+    if snapshot.coverage.has_excerpts:
         return False
     last_seen = event.last_seen_at[:_LENGTH_TO_SECONDS]
     return bool(last_seen) and last_seen < created

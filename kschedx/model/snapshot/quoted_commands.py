@@ -23,7 +23,7 @@ from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.ecosystem.event_phrases import PHRASES, only_phrases
 from kschedx.model.snapshot.allow_list import Rewriter
 from kschedx.model.snapshot.kinds import WORKLOADS, is_waiting_bare_pod, kind_of
-from kschedx.model.snapshot.snapshot import Snapshot, key_of
+from kschedx.model.snapshot.snapshot import Snapshot, key_of, kind_of_owner
 from kschedx.model.snapshot.texts import TextCategory
 
 _POD_SPECS: Final = ("spec", "spec.template.spec", "spec.jobTemplate.spec.template.spec")
@@ -78,7 +78,7 @@ def with_commands_hidden(snapshot: Snapshot, pasted: Collection[str] = ()) -> Sn
     kept_pods = [pods[key] for kind, key in originals if kind is Pod and key in pods]
     reporters: list[Object] = [*(pods.values() if pasted else kept_pods)]
     for kind in WORKLOADS:
-        reporters += filter(_reports_refusal, snapshot.all(kind).values())
+        reporters += (item for item in snapshot.all(kind).values() if _reports_refusal(item))
     # The scheduler sees no command, and its messages must stay exact.
     events = snapshot.all(Event).values()
     reporters += (e for e in events if e.type == "Warning" and e.reason != "FailedScheduling")
@@ -109,7 +109,14 @@ def _subject_of(item: Object, snapshot: Snapshot) -> Object | None:
         return item
     about = item.involved_object
     kind = kind_of("", about.kind)
-    return kind and snapshot.get(kind.type, kind.key(about.name, item.namespace))
+    return snapshot.get(kind.type, kind.key(about.name, item.namespace)) if kind else None
+
+
+def _controller_of(item: Object, snapshot: Snapshot) -> Object | None:
+    owner = item.metadata.controller
+    if owner is None or (kind := kind_of_owner(owner)) is None:
+        return None
+    return snapshot.get(kind.type, kind.key(owner.name, item.namespace))
 
 
 def _private_values(
@@ -120,11 +127,7 @@ def _private_values(
     public = ""
     if subject is not None:
         # The original of a pod without a message is not kept, but its controller has a template.
-        owner = subject.metadata.controller
-        owner_kind = owner and kind_of(owner.api_version, owner.kind)
-        key = f"{subject.namespace}/{owner.name}" if owner else ""
-        controller = owner_kind and snapshot.get(owner_kind.type, key)
-        for item in filter(None, (subject, controller)):
+        for item in filter(None, (subject, _controller_of(subject, snapshot))):
             values.update(_given_to_containers(snapshot.original_document(item)))
         # Every answer may show these fields, and a message needs them to name an image or a volume.
         public = repr((key_of(subject), subject.labels, getattr(subject, "spec", None)))

@@ -2,7 +2,7 @@
 
 kschedx answers its questions from a snapshot, which may come from a live cluster, a dump, manifests
 or pasted output of kubectl. Such input is often incomplete. An absent PriorityClass may not exist,
-or may only not have been read, so many fields of `Snapshot` record what the input lacks.
+or may only not have been read, so `Snapshot.coverage` records what the input lacks.
 
 The typed objects have only the fields that scheduling reads. An object's *original* is its JSON
 with all fields. Its *key* is "namespace/name", or "name" if it is cluster-scoped.
@@ -11,19 +11,22 @@ with all fields. Its *key* is "namespace/name", or "name" if it is cluster-scope
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Callable, Collection, Iterable, Mapping
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from functools import cache
 from typing import Any, Final
 
 from msgspec import DecodeError, json
 from msgspec.structs import force_setattr
 
-from kschedx.base.caching import cached_for_last
+from kschedx.base.caching import LazyDict, cached_for_last
 from kschedx.base.overlay import Overlay, changed_keys, updated_mapping
 from kschedx.base.record import Record, field, replace
 from kschedx.model.api.core import Namespace
-from kschedx.model.api.meta import Object
+from kschedx.model.api.meta import Object, OwnerReference
+from kschedx.model.api.pod import Pod
+from kschedx.model.api.workloads.deployment import Deployment
 from kschedx.model.snapshot import kinds
+from kschedx.model.snapshot.coverage import ABSENT, Found, Gap, InputCoverage, Unknown
 from kschedx.model.snapshot.custom_resources import TYPES, CustomResource
 
 CLUSTER_SCOPED: Final = frozenset(
@@ -55,16 +58,15 @@ def decode_original(original: Original | None) -> dict[str, Any] | None:
         return None
 
 
-@cached_for_last
-def _unknown_by_kind(
-    unknown: Mapping[tuple[type[Object], str], frozenset[str]],
-) -> dict[type[Object], frozenset[str]]:
-    """Return for each kind the fields that are unknown in at least one of its objects."""
-    by_kind: dict[type[Object], frozenset[str]] = {}
-    distinct = {(kind, fields) for (kind, _), fields in unknown.items()}
-    for kind, fields in distinct:
-        by_kind[kind] = by_kind.get(kind, frozenset()) | fields
-    return by_kind
+def namespaces_by_kind(
+    objects: Mapping[type[Object], Mapping[str, Object]],
+) -> dict[str, frozenset[str]]:
+    """Return the namespaces that have objects of each kind, by the name of the kind."""
+    return {
+        kind.kind_name: frozenset(item.metadata.namespace for item in items.values())
+        for kind, items in objects.items()
+        if items
+    }
 
 
 def in_namespace[T: Object](
@@ -88,6 +90,47 @@ def _namespace_grouper(kind: str) -> Callable[[Mapping[str, Any]], Mapping[str, 
         return by_namespace
 
     return cached_for_last(split)
+
+
+def left_out_owners(snapshot: Snapshot, namespace: str) -> Collection[tuple[str, str]]:
+    """Return the kind and name of each controller in a namespace that only its objects show."""
+    return _left_out_owners_by_namespace(snapshot)[namespace]
+
+
+@cached_for_last
+def _left_out_owners_by_namespace(snapshot: Snapshot) -> Mapping[str, Collection[tuple[str, str]]]:
+    def find_in(namespace: str) -> set[tuple[str, str]]:
+        owned_kinds: tuple[type[Object], ...] = (Pod, *kinds.WORKLOADS)
+        named = set[tuple[str, str]]()
+        for kind in owned_kinds:
+            for item in snapshot.in_namespace(kind, namespace).values():
+                named.update(controllers_named_by(item))
+        return {
+            (kind, name)
+            for kind, name in named
+            if not snapshot.get(kinds.BY_NAME[kind].type, kinds.BY_NAME[kind].key(name, namespace))
+        }
+
+    return LazyDict(find_in)
+
+
+def kind_of_owner(owner: OwnerReference) -> kinds.Kind | None:
+    """Return the kind of an owner; None if kschedx has no type for it."""
+    # A reference has the group in its kind if a built-in kind has the same name.
+    return kinds.kind_of(owner.api_version, owner.kind.partition(".")[0])
+
+
+def controllers_named_by(item: Object) -> Iterator[tuple[str, str]]:
+    """Yield the kind and name of each controller that must exist, since the object still does."""
+    owner = item.metadata.controller
+    if owner is None or item.metadata.deletion_timestamp:
+        return
+    if kind := kind_of_owner(owner):
+        yield kind.name, owner.name
+    # A Deployment names each ReplicaSet after itself and the hash in the labels of its pods.
+    suffix = f"-{item.labels.get('pod-template-hash')}"
+    if isinstance(item, Pod) and owner.name.endswith(suffix):
+        yield Deployment.kind_name, owner.name.removesuffix(suffix)
 
 
 class Source(Record):
@@ -144,36 +187,10 @@ class Snapshot(Record):
 
     objects: Mapping[type[Object], Mapping[str, Object]] = field(default_factory=dict)
     """All objects by type, and then by key ("namespace/name" or "name")."""
-    complete: bool = False
-    """Whether the snapshot has all objects of the cluster.
-
-    If so, a kind that is missing from the snapshot has no objects in the cluster either.
-    """
-    unreadable_kinds: frozenset[str] = frozenset()
-    """Kinds that could not be read, because they are forbidden or not served.
-
-    Their objects are unknown even if `complete` is True.
-    """
-    failed_reads: Mapping[str, str] = field(default_factory=dict)
-    """Why each read has failed for a passing reason, such as a 503, by kind. Not saved."""
-    unrequested_kinds: frozenset[str] = frozenset()
-    """Kinds that were not looked for, so that `complete` does not apply to them.
-
-    Either the command did not need them, or the file was saved before kschedx read these kinds.
-    """
-    namespaces_read: Mapping[type[Object], frozenset[str]] | None = None
-    """The namespaces in which each kind was read.
-
-    By default, these are the namespaces that have objects of the kind when the snapshot is created.
-    Objects that are added later, by `--with` or by a simulation, do not count.
-    """
-    only_namespaces: tuple[str, ...] = ()
-    """The namespaces that were read, sorted, if the others may not be; otherwise empty.
-
-    Within them the snapshot is as good as `complete`. Any other namespace is unknown, not empty.
-    """
+    coverage: InputCoverage = InputCoverage()
+    """What the input shows of the cluster, and why it does not show the rest."""
     find_rights: Callable[[str], Rights | None] | None = None
-    """Asks a live cluster for the user's rights in one of `only_namespaces`. Not saved."""
+    """Asks a live cluster for the user's rights in a namespace that was read alone. Not saved."""
     context_namespace: str | None = None
     """The default namespace of the kubeconfig context, if the snapshot is of a live cluster.
 
@@ -194,19 +211,6 @@ class Snapshot(Record):
 
     If so, lookups by name fail, such as the lookup of a node's instance type.
     """
-    may_lack_fields: bool = False
-    """Whether the input may omit fields that the real objects have, as an older snapshot does."""
-    lacks_injector_annotations: bool = False
-    """Whether the annotations for sidecar injectors are missing, as in an older snapshot."""
-    lacks_history: bool = False
-    """Whether the times and earlier values of recent changes are missing.
-
-    That is so in an older or a redacted snapshot.
-    """
-    lacks_pods: bool = False
-    """Whether the input evidently has only some of the cluster's pods."""
-    lacks_warning_events: bool = False
-    """Whether some Warning events are missing, because there were too many for one request."""
     other_config_maps: frozenset[str] = frozenset()
     """The keys of the ConfigMaps in the input files whose data kschedx ignores. Not saved."""
     dry_run_answers: Mapping[bytes, Any] | None = None
@@ -222,8 +226,6 @@ class Snapshot(Record):
     """
     config_binary_keys: Mapping[tuple[str, str, str], frozenset[str]] = field(default_factory=dict)
     """The keys that --read-keys has found in `binaryData`, which a variable cannot use."""
-    unreadable_configs: frozenset[tuple[str, str, str]] = frozenset()
-    """The objects that --read-keys has asked for in vain, as when Secrets are forbidden."""
     immutable_objects: frozenset[tuple[str, str, str]] = frozenset()
     """The objects in `config_data_keys` that have `immutable: true`, so they cannot gain a key."""
     config_makers: frozenset[ConfigMaker] = frozenset()
@@ -270,24 +272,13 @@ class Snapshot(Record):
     A custom kind is named "KIND.GROUP". These objects are never saved. A command that writes no
     object keeps only the ConfigMaps and Secrets.
     """
-    unknown_fields: Mapping[tuple[type[Object], str], frozenset[str]] = field(default_factory=dict)
-    """The fields that the input, such as pasted output of kubectl, does not show of an object.
-
-    The key is the object's type and key. `unknown_fields.py` has the names of the fields.
-    """
     before_changes: Snapshot | None = None
     """The cluster before any fix or simulation; its pods show what admission adds to new pods."""
 
     def __post_init__(self) -> None:
-        if self.namespaces_read is not None:
-            return
-        namespaces_by_kind: dict[type[Object], frozenset[str]] = {}
-        for kind, items in self.objects.items():
-            if items:
-                namespaces_by_kind[kind] = frozenset(
-                    item.metadata.namespace for item in items.values()
-                )
-        force_setattr(self, "namespaces_read", namespaces_by_kind)
+        if self.coverage.namespaces_read is None:
+            read_in = namespaces_by_kind(self.objects)
+            force_setattr(self, "coverage", replace(self.coverage, namespaces_read=read_in))
 
     def __repr__(self) -> str:
         """Show the objects and notes, but not `original_documents`, which may contain secrets."""
@@ -309,24 +300,12 @@ class Snapshot(Record):
     @property
     def lacks_rest_of_cluster(self) -> bool:
         """Whether only namespaces of a real cluster were read, and at most the nodes besides."""
-        return self.has_unread_nodes or bool(self.only_namespaces)
-
-    @property
-    def sole_namespace(self) -> str | None:
-        """The namespace that was read, if it is the only one; otherwise None."""
-        return self.only_namespaces[0] if len(self.only_namespaces) == 1 else None
-
-    def covers(self, namespace: str | None) -> bool:
-        """Return False if only other namespaces were read. None stands for all namespaces.
-
-        A cluster-scoped object has the namespace "", which every snapshot covers.
-        """
-        return not self.only_namespaces or namespace in ("", *self.only_namespaces)
+        return self.has_unread_nodes or bool(self.coverage.only_namespaces)
 
     def lacks_namespace(self, name: str) -> bool:
         """Return whether the Namespace objects show that there is none with this name."""
         namespaces = self.all(Namespace)
-        return bool(name and namespaces) and name not in namespaces and self.covers(name)
+        return bool(name and namespaces) and name not in namespaces and self.coverage.covers(name)
 
     def all[T: Object](self, kind: type[T]) -> Mapping[str, T]:
         """Return all objects of a kind by key; empty if there are none or the kind was not read."""
@@ -334,6 +313,25 @@ class Snapshot(Record):
 
     def get[T: Object](self, kind: type[T], key: str) -> T | None:
         return self.all(kind).get(key)
+
+    def find[T: Object](self, kind: type[T], key: str) -> Found[T]:
+        """Return an object. If the snapshot lacks it, return whether the cluster may have it."""
+        if (item := self.get(kind, key)) is not None:
+            return item
+        as_read = self.before_changes or self
+        namespace, _, name = key.rpartition("/")
+        address = kind.kind_name, namespace, name
+        was_deleted = key in as_read.all(kind) or address in self.what_if_removed
+        if was_deleted or self.is_invented or as_read.lacks_namespace(namespace):
+            return ABSENT
+        if not as_read.coverage.covers(namespace):
+            return Unknown(kind.kind_name, Gap.OTHER_NAMESPACE)
+        gap = as_read.coverage.gap(kind.kind_name)
+        if gap is not None and gap.reason.was_asked_in_vain:
+            return gap
+        if namespace and (kind.kind_name, name) in left_out_owners(as_read, namespace):
+            return Unknown(kind.kind_name, Gap.OWNER_LEFT_OUT)
+        return gap or ABSENT
 
     def in_namespace[T: Object](self, kind: type[T], namespace: str) -> Mapping[str, T]:
         return in_namespace(kind, self.all(kind), namespace)
@@ -364,6 +362,17 @@ class Snapshot(Record):
         without_namespace = self.untyped_objects.get((kind, "", name))
         return decode_original(self.untyped_objects.get((kind, namespace, name), without_namespace))
 
+    def find_untyped(self, kind: str, namespace: str, name: str) -> Found[dict[str, Any]]:
+        """Like `find`, for an object of a kind that kschedx has no type for."""
+        if (document := self.untyped_object(kind, namespace, name)) is not None:
+            return document
+        as_read = self.before_changes or self
+        is_gone = self.config_data_keys.get((kind, namespace, name), ()) is None
+        is_listed = self.has_listed_untyped(kind, namespace) or as_read.lacks_namespace(namespace)
+        if is_gone or is_listed or self.is_invented:
+            return ABSENT
+        return Unknown(kind, Gap.NOT_REQUESTED)
+
     def has_listed_untyped(self, kind: str, namespace: str) -> bool:
         """Return whether `untyped_objects` can be taken to have all of a kind in a namespace.
 
@@ -374,7 +383,7 @@ class Snapshot(Record):
             for item_kind, item_namespace, _ in self.untyped_objects
             if item_kind == kind
         }
-        is_complete = self.complete and kind not in self.unrequested_kinds
+        is_complete = self.coverage.complete and kind not in self.coverage.unrequested_kinds
         return namespace in namespaces or (is_complete and bool(namespaces))
 
     def has_all_fields(self, item: Object) -> bool:
@@ -386,12 +395,11 @@ class Snapshot(Record):
 
         If it was not, an object that is absent from the snapshot may still exist in the cluster.
         """
-        if kind.kind_name in self.unreadable_kinds or not self.covers(namespace or ""):
-            return False
-        namespaces = (self.namespaces_read or {}).get(kind, frozenset())
-        was_requested = kind.kind_name not in self.unrequested_kinds
-        is_complete = was_requested and (self.complete or bool(self.only_namespaces))
-        return is_complete or (bool(namespaces) if namespace is None else namespace in namespaces)
+        return self.coverage.was_read(kind.kind_name, namespace)
+
+    def with_unreadable(self, *names: str) -> Snapshot:
+        """Return the snapshot in which the kinds with these names were asked for in vain."""
+        return replace(self, coverage=self.coverage.with_unreadable(names))
 
     def written_config(self, kind: str, namespace: str, name: str) -> ConfigContents | None:
         """Return what a simulated change has made of a Secret or ConfigMap; None if untouched."""
@@ -400,11 +408,7 @@ class Snapshot(Record):
 
     def unknown_fields_of(self, item: Object) -> frozenset[str]:
         """Return the fields of this object that the input leaves out."""
-        return self.unknown_fields.get((type(item), key_of(item)), frozenset())
-
-    def unknown_fields_in(self, kind: type[Object]) -> frozenset[str]:
-        """Return the fields that the input leaves out of any object of this kind."""
-        return _unknown_by_kind(self.unknown_fields).get(kind, frozenset())
+        return self.coverage.unknown_fields_at(type(item), key_of(item))
 
     def changed_keys(self, kind: type[Object], other: Snapshot) -> list[str]:
         """Return the keys of one kind's objects that `other` has removed, added or replaced."""

@@ -2,7 +2,7 @@
 
 `kubectl describe pod` does not print a pod's affinity, for example. The parsed pod then has an
 empty affinity, which must not be taken to mean that the real pod has none. So
-`Snapshot.unknown_fields` lists the unknown fields of each object, by the paths defined here.
+`InputCoverage.unknown_fields` lists the unknown fields of each object, by the paths defined here.
 """
 
 from typing import Final

@@ -103,7 +103,7 @@ def victim_table(outcome: Outcome, cluster: ClusterView) -> VictimTable:
         outcome.preemptions.pods,
         key=lambda pod: (order.index(pod.aftermath), pod.owner_size > 1, pod.key),
     )
-    has_priorities = PRIORITY not in cluster.snapshot.unknown_fields_in(Pod)
+    has_priorities = PRIORITY not in cluster.snapshot.coverage.unknown_fields_in(Pod)
     # The Job controller waits 10 seconds or more before it replaces a pod, which is not simulated.
     # Other pods may be placed in that time.
     has_late_pod = any(map(_is_replaced_late, victims))

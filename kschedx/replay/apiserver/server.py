@@ -37,10 +37,12 @@ from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.cluster.workloads.ownership import templates_of
 from kschedx.model.ecosystem.deploy_tools import KUBECTL
 from kschedx.model.snapshot.admission.admit import Admission
+from kschedx.model.snapshot.admission.requirements import CONFIG_KINDS
 from kschedx.model.snapshot.admission.unread_fields import (
     describe_added_settings,
     with_start_in_template,
 )
+from kschedx.model.snapshot.coverage import Found, Unknown
 from kschedx.model.snapshot.kinds import APPLIED_WORKLOADS, WORKLOADS
 from kschedx.model.snapshot.snapshot import Snapshot, key_of
 from kschedx.replay.apiserver.dry_runs.earlier_steps import EarlierSteps
@@ -57,13 +59,10 @@ from kschedx.replay.apiserver.merging.merge import without_ignored_nulls
 from kschedx.replay.apiserver.merging.new_version import propose_version
 from kschedx.replay.apiserver.method import NO_INTENT, ApplyMode, RolloutIntent, Verb, WriteMethod
 from kschedx.replay.apiserver.objects.documents import (
-    add_start_settings,
-    containers_in,
-    pod_spec_in,
     typed_with_defaults,
     with_string_data_encoded,
 )
-from kschedx.replay.apiserver.objects.known import KnownObjects
+from kschedx.replay.apiserver.objects.known import KnownObjects, filled_in
 from kschedx.replay.apiserver.objects.named import RequestedObject
 from kschedx.replay.apiserver.objects.partial_copies import is_partial_copy
 from kschedx.replay.apiserver.objects.revisions import Revisions
@@ -129,19 +128,31 @@ class Server:
         """Return the typed object; None if it does not exist, or if snapshots lack its kind."""
         return self.snapshot.get(named.type, named.object_name.key) if named.type else None
 
+    def why_unknown(self, named: RequestedObject) -> Unknown | None:
+        """Return why an object may exist although the server lacks it; None if that is known."""
+        name = named.object_name
+        if self.known.was_written(name) or self.find_stored(named) is not None:
+            return None
+        found: Found[object]
+        if named.type is not None and name.kind not in CONFIG_KINDS:
+            found = self.initial.find(named.type, str(name.key))
+        else:
+            found = self.initial.find_untyped(*name.as_tuple)
+        return found if isinstance(found, Unknown) else None
+
     def known_fields_of(self, item: Object) -> Knowledge:
         """Return which fields `document(item)` has."""
         return self.known.version_of(item).known_fields
 
     def document(self, item: Object) -> Value:
         """Return a copy of a stored object as plain values."""
-        return _filled_in(self.known.version_of(item)).document
+        return filled_in(self.known.version_of(item)).document
 
     def require_namespace(self, named: RequestedObject) -> None:
         """Raise RefusedError if the namespace of a new object is known not to exist."""
         name = named.object_name
         # If the input has no Namespace objects at all, it is not known which ones exist.
-        is_known = self.initial.all(Namespace) and self.initial.covers(name.namespace)
+        is_known = self.initial.all(Namespace) and self.initial.coverage.covers(name.namespace)
         if name.namespace and is_known and not self.snapshot.get(Namespace, name.namespace):
             raise NoNamespaceError(name)
 
@@ -158,11 +169,12 @@ class Server:
                 subject=Objection.EXISTS.of(named.object_name),
             )
         old = self.find_stored(named)
+        unknown = self.why_unknown(named)
         try:
             validation, manifest = self._check_manifest(named, method)
             write = self._merge_and_store(named, validation, manifest, method, last)
         except WrongTypeError as error:
-            return _with_wrong_type(old, named, validation, error)
+            write = _with_wrong_type(old, named, validation, error)
         except RecursionError as error:
             raise KschedxError(
                 "nested-too-deep", f"{named.object_name}: nested too deep"
@@ -171,7 +183,9 @@ class Server:
         is_recorded = method.verb is not Verb.CREATE or method.mode is ApplyMode.CLIENT_SIDE
         if is_recorded and isinstance(write, Stored):
             self.known.remember_manifest(named.object_name, method.tool, manifest)
-        return write
+        if unknown is None or write.before.is_stored:
+            return write
+        return replace(write, before=Version(unknown=unknown))
 
     def put(self, added: Snapshot) -> None:
         """Store objects in place of any with their names, without defaults or validation."""
@@ -188,7 +202,7 @@ class Server:
         self.snapshot = replace(
             now.with_objects(items),
             sources={**now.sources, **added.sources},
-            unknown_fields=without_replaced(now.unknown_fields) | dict(added.unknown_fields),
+            coverage=now.coverage.with_objects_from(added.coverage, added.sources),
             original_documents=without_replaced(now.original_documents)
             | dict(added.original_documents),
         )
@@ -198,7 +212,7 @@ class Server:
     ) -> Stored | Refused:
         """Store `document`, an edited copy of the object `old`, in the name of a field manager."""
         named = RequestedObject.of(old)
-        before = _filled_in(self.known.version_of(old))
+        before = filled_in(self.known.version_of(old))
         schema = schema_in(before.document)
         check = SchemaCheck(document, schema)
         # Report only the mistakes that the edit adds.
@@ -231,6 +245,8 @@ class Server:
         Raises RefusedError for a protected namespace or a system PriorityClass.
         """
         known = self._find(named)
+        if not known.is_stored:
+            known = Version(unknown=self.why_unknown(named))
         old = known.typed_object
         name = named.object_name
         is_system = isinstance(old, PriorityClass) and old.name in SYSTEM_PRIORITIES
@@ -420,7 +436,7 @@ class Server:
             if deleted is None:
                 return self._validate_and_store(named, validation, as_new)
             as_update = replace(
-                as_new, before=replace(_filled_in(deleted), known_fields=after.known_fields)
+                as_new, before=replace(filled_in(deleted), known_fields=after.known_fields)
             )
         else:
             assert deleted is not None
@@ -552,20 +568,6 @@ class Server:
         if new is not None:
             self.snapshot = self.snapshot.with_objects([new])
         return replace(write, after=replace(write.after, typed_object=new))
-
-
-def _filled_in(known: Version) -> Version:
-    """Return `known` with a copy of its document, which has all that kubectl is known to print."""
-    item = known.typed_object
-    assert item is not None
-    document = copy.deepcopy(known.document)
-    if hasattr(item, "spec") and not isinstance(document.get("spec"), dict):
-        document["spec"] = {}
-    for container in containers_in(document):
-        container.setdefault("resources", {})  # a server always writes it
-    if known.known_fields is Knowledge.SNAPSHOT_ONLY:
-        add_start_settings(pod_spec_in(document) or {}, item)
-    return replace(known, document=document)
 
 
 def _writable_part(manifest: Value, named: RequestedObject) -> Value:

@@ -14,7 +14,7 @@ from typing import Final
 
 from kschedx.base.record import Record
 from kschedx.base.words import OnProgress, no_progress
-from kschedx.input.files.coverage import lacks_node_pools
+from kschedx.input.files.gaps import lacks_node_pools
 from kschedx.model.api.cluster_autoscaler import STATUS_CONFIG_MAP
 from kschedx.model.api.core import ConfigMap
 from kschedx.model.api.karpenter import NodePool

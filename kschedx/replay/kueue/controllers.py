@@ -276,7 +276,7 @@ class KueueState:
         if local_queue is None:
             # Unless reading was limited to another namespace, a snapshot with any LocalQueues is
             # taken to have all of them.
-            in_scope = self.snapshot.covers(workload.namespace)
+            in_scope = self.snapshot.coverage.covers(workload.namespace)
             was_read = in_scope and self.snapshot.was_read(LocalQueue)
             return QueueObstacle.NO_LOCAL_QUEUE if was_read else QueueObstacle.NOT_READ
         if local_queue.spec.stop_policy != NOT_STOPPED:

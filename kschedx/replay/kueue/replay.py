@@ -308,7 +308,7 @@ class GapFinder:
         gaps: dict[CohortTree, list[UncheckedPart]] = {
             tree: [] for tree in self._state.trees.values()
         }
-        has_all_workloads = snapshot.complete and snapshot.was_read(KueueWorkload)
+        has_all_workloads = snapshot.coverage.has_all(KueueWorkload.kind_name)
         for name, queue in self._state.queues.items():
             if not has_all_workloads and queue.item.status.reserving_workloads > holders_read[name]:
                 gaps[queue.cohort_tree].append(UncheckedPart(KueueGap.UNREAD_HOLDERS, name))
@@ -348,7 +348,7 @@ class GapFinder:
         ):
             if is_needed and not snapshot.was_read(kind):
                 # Most cohorts have no object, so a file without any is taken to lack nothing.
-                decisive = kind is not Cohort or kind.kind_name in snapshot.unreadable_kinds
+                decisive = kind is not Cohort or snapshot.coverage.is_unreadable(kind.kind_name)
                 yield UncheckedPart(KueueGap.UNREAD_KIND, kind.kind_name, decisive)
 
     def for_workload(self, applicant: Applicant, *, had_quota: bool) -> tuple[UncheckedPart, ...]:

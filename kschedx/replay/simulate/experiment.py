@@ -133,9 +133,9 @@ class Experiment(Record, dict=True):
         """Return the experiment without edits, which shows what becomes of the pod's workload."""
         before = control_plane.initial_state(snapshot)
         item = rollable_owner(pod, snapshot)
-        # `snapshot.unknown_fields` lists the fields that the input does not show, as in pasted
+        # An excerpt lacks some fields of its object, as in pasted
         # output.
-        if item is not None and not (why_not_simulated(item) or snapshot.unknown_fields):
+        if item is not None and not (why_not_simulated(item) or snapshot.coverage.has_excerpts):
             return cls(control_plane, before, snapshot, Owner.of(item), item)
         # No controller is simulated, so the outcome is about the pods that exist.
         live = before.store.pods.get(pod.key)

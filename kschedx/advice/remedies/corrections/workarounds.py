@@ -48,6 +48,7 @@ from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.cluster.workloads.ownership import replicas_of
 from kschedx.model.ecosystem.tool_options import ARGO_CD_SERVER_SIDE
 from kschedx.model.snapshot.admission.defaults import apply_defaults
+from kschedx.model.snapshot.coverage import ABSENT
 from kschedx.model.snapshot.kinds import BY_NAME
 from kschedx.model.snapshot.snapshot import Snapshot, key_of
 from kschedx.replay.simulate.control_plane import ControlPlane
@@ -157,7 +158,7 @@ def _harms_to_services(target: Target, plan: ApplyPlan, after: Snapshot) -> Iter
     The detector of lost traffic cannot report this: it sees the refused change, in which the pods
     keep their labels. `after` is the cluster after the workaround and the apply.
     """
-    old = as_rollable(target.before) if target.before else None
+    old = as_rollable(target.stored) if target.stored else None
     if old is None:
         return
     dropped = old.template.metadata.labels.items() - target.template.metadata.labels.items()
@@ -183,9 +184,9 @@ def _plan_after_commands(plan: ApplyPlan, chosen: Mapping[ObjectName, _Workaroun
         name: workaround.orphans for name, workaround in chosen.items() if workaround.orphans
     }
     deleted_without_pods = [
-        target.before
+        target.stored
         for target in plan.targets
-        if target.before and target.shown_name in orphans_by_workload
+        if target.stored and target.shown_name in orphans_by_workload
     ]
     orphans = (
         replace(pod, metadata=replace(pod.metadata, owner_references=()))
@@ -233,7 +234,7 @@ def _as_fix(workaround: _Workaround, applied: SimulatedApply) -> Fix:
 
 def _possible_workarounds(target: Target, plan: ApplyPlan) -> Iterator[_Workaround]:
     """Yield the possible workarounds for a workload of a built-in kind, the gentlest first."""
-    before = target.before
+    before = target.stored
     # Not by type, because the workload that stands for an operator's pods has no Kind of its own.
     kind = BY_NAME.get(before.kind_name) if before else None
     if before is None or kind is None or kind.is_custom or target.why_not_simulated:
@@ -313,7 +314,7 @@ def _recreations(
     """Yield the ways to delete the stored object `before` and create it anew, gentlest first."""
     recreated = apply_defaults(manifest, plan.sync.release)
     name = target.shown_name
-    as_new_object = Target(recreated, None, name, target.place, NEW)
+    as_new_object = Target(recreated, ABSENT, name, target.place, NEW)
     old = as_rollable(before)
     new = as_rollable(recreated)
     if old is None or new is None:
@@ -468,7 +469,7 @@ def _exclusive_selector(
 def _may_have_pods_beside(target: Target, old: Rollable) -> bool:
     """Return whether the target's new pods may exist when a command selects the pods of `old`."""
     # The commands for a StatefulSet's old pods run before the apply creates its new ones.
-    is_same_stateful_set = target.before is old and old.has_ordinals
+    is_same_stateful_set = target.stored is old and old.has_ordinals
     return target.item.namespace == old.namespace and not is_same_stateful_set
 
 

@@ -152,7 +152,7 @@ def _is_only_user_of_claims(evidence: Evidence) -> bool:
     for other in pods_in_namespace(snapshot, pod.namespace):
         if any(claim_name(other, volume) in claims for volume in other.spec.volumes):
             users.add(other.name)
-    return snapshot.complete and snapshot.was_read(Pod, pod.namespace) and users == {pod.name}
+    return snapshot.coverage.has_all(Pod.kind_name) and users == {pod.name}
 
 
 def no_ip_address_steps(diagnosis: NoIpAddress, evidence: Evidence) -> Iterator[ManualStep]:
@@ -457,7 +457,7 @@ def recreate_stuck_pod_steps(evidence: Evidence) -> tuple[ManualStep, ...]:
     The tuple is empty for a static pod, and if the input omits fields and so may hide the cause.
     """
     owner = evidence.pod.metadata.controller
-    if (owner is not None and owner.kind == "Node") or evidence.snapshot.unknown_fields:
+    if (owner is not None and owner.kind == "Node") or evidence.snapshot.coverage.has_excerpts:
         return ()
     risk = Row(Label.UNSURE, "the new pod may get stuck in the same way")
     if evidence.pod.all_containers_running:

@@ -71,7 +71,7 @@ class DrainHeldUpProposer(Proposer):
             (Row(Label.HARM, harm),),
             expected_result=f"the drain ends, so that {nodes_text} can be uncordoned or replaced",
             confirm_command=NO_COMMAND
-            if evidence.snapshot.unknown_fields
+            if evidence.snapshot.coverage.has_excerpts
             else kschedx("simulate-drain", node_name),
             remedy=RemedyKind.LOOSEN_BUDGET,
         )

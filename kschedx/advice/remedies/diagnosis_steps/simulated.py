@@ -34,7 +34,10 @@ def simulated_step(fix: Fix, pod: Pod, outcomes: OutcomeSimulator) -> Fix:
     """
     step = fix.manual_step
     snapshot = outcomes.cluster.snapshot
-    if not (step and step.edits and are_supported(step.edits, snapshot)) or snapshot.unknown_fields:
+    if (
+        not (step and step.edits and are_supported(step.edits, snapshot))
+        or snapshot.coverage.has_excerpts
+    ):
         return fix
     outcome = outcomes.outcome_of(step.edits, pod)
     if outcome and outcome.stop and _corrects_unread_field(step.edits, pod):

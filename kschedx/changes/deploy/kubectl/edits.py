@@ -24,6 +24,8 @@ from kschedx.model.api.meta import Object
 from kschedx.model.api.node import NO_EXECUTE, NO_SCHEDULE, PREFER_NO_SCHEDULE, Node
 from kschedx.model.api.quantity import is_quantity
 from kschedx.model.api.schema import Value
+from kschedx.model.api.workloads.replicaset import ReplicaSet
+from kschedx.model.api.workloads.revision import ControllerRevision
 from kschedx.model.api.workloads.workload import (
     RESTARTED_AT,
     Scalable,
@@ -445,7 +447,9 @@ def undo(call: KubectlCall) -> ParsedEdit:
         number = requested or previous  # to kubectl, 0 means the previous revision
         # The input may lack all revisions, or have the wanted one without its pod spec.
         wanted = templates[number].values if number in templates else document
-        if not templates or not value_at(wanted, "spec"):
+        kind = ReplicaSet if workload.uses_replica_sets else ControllerRevision
+        may_be_unread = number not in templates and not server.initial.was_read(kind)
+        if not templates or may_be_unread or not value_at(wanted, "spec"):
             raise UndecidedError(
                 f"the revisions of {ObjectName.of(item)} were not read",
                 DoubtCode.NOT_READ,

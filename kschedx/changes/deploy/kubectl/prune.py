@@ -28,6 +28,7 @@ from kschedx.changes.verdicts.risk import Doubt, DoubtCode
 from kschedx.model.api.meta import Object
 from kschedx.model.api.selectors import Selector
 from kschedx.model.ecosystem.deploy_tools import KUBECTL
+from kschedx.model.snapshot.coverage import Omission
 from kschedx.model.snapshot.kinds import APPLIED_WORKLOADS, OTHER_APPLIED_KINDS, Kind
 from kschedx.replay.apiserver.objects.documents import metadata_of
 from kschedx.replay.apiserver.objects.named import OtherKind, RequestedObject, kind_of_manifest
@@ -119,7 +120,9 @@ def _is_read(kind: Kind | OtherKind, server: ScriptServer) -> bool:
     # them.
     if isinstance(kind, Kind) and not kind.only_names:
         return server.initial.was_read(kind.type)
-    if kind.name in server.initial.unrequested_kinds:  # it may be read in some namespaces only
+    coverage = server.initial.coverage
+    # A kind that is listed on demand may be read in some namespaces only.
+    if coverage.is_unasked(kind.name) or coverage.is_unreadable(kind.name):
         return False
     return any(kind_name == kind.name for kind_name, _, _ in server.initial.untyped_objects)
 
@@ -152,7 +155,11 @@ def _was_applied(named: RequestedObject, item: Object, server: ScriptServer) -> 
         return True
     # No last manifest is known. That settles the question, unless the input may have omitted it.
     is_whole = known.known_fields is Knowledge.WHOLE
-    if is_whole or item.metadata.controller or not server.initial.may_lack_fields:
+    if (
+        is_whole
+        or item.metadata.controller
+        or not server.initial.coverage.lacks(Omission.UNSAVED_FIELDS)
+    ):
         return False
     # For these kinds, a saved snapshot records how they were applied. `server_side` is False for a
     # client-side apply, and None if that is not known.

@@ -19,7 +19,7 @@ from kschedx.model.api.node import Node
 from kschedx.model.api.pod import Pod
 from kschedx.model.cluster.status.missing_facts import require_whole_cluster
 from kschedx.model.snapshot.kinds import BY_TYPE, Kind
-from kschedx.model.snapshot.snapshot import Snapshot, key_of
+from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.model.snapshot.unknown_fields import LABELS
 from kschedx.replay.apiserver.errors import RefusedError
 from kschedx.replay.apiserver.objects.named import RequestedObject
@@ -81,9 +81,9 @@ class Query(Record):
             hint = "add them to the input, or write out the names"
             raise UnreadableError(f"the {kind.plural} for kubectl get were not all read", hint)
         # An input such as the pasted output of kubectl shows only some fields of its objects.
-        if snapshot.unknown_fields:
+        if snapshot.coverage.has_excerpts:
             for item in snapshot.all(kind.type).values():
-                unknown_fields = snapshot.unknown_fields.get((kind.type, key_of(item)), frozenset())
+                unknown_fields = snapshot.unknown_fields_of(item)
                 if self._used_fields & unknown_fields:
                     raise UnreadableError(
                         "the input lacks a field for kubectl get", _WRITE_OUT_HINT
@@ -131,9 +131,9 @@ def require_simulated_kind(named: RequestedObject) -> Kind:
 
 def _has_all_objects(snapshot: Snapshot, kind: Kind, namespace: str | None) -> bool:
     """Return whether the input has all objects of a kind in a namespace, or with None in all."""
-    if kind.namespaced and not snapshot.covers(namespace):
+    if kind.namespaced and not snapshot.coverage.covers(namespace):
         return False
-    if kind.type is Pod and snapshot.lacks_pods and not snapshot.only_namespaces:
+    if kind.type is Pod and snapshot.coverage.may_lack_pods_anywhere:
         return False
     return snapshot.was_read(kind.type, namespace)
 

@@ -220,7 +220,7 @@ class ApplyPlan(Record, dict=True):
         return [
             target
             for target in self.targets
-            if target.difference == SAME and target.item is not target.before
+            if target.difference == SAME and target.item is not target.stored
         ]
 
     @property
@@ -308,7 +308,11 @@ class ApplyPlan(Record, dict=True):
         missing = {item.namespace for item in self.manifests.items}.difference(
             known, _BUILT_IN_NAMESPACES
         )
-        return set(filter(self.before.covers, missing)) if self.before.all(Namespace) else set()
+        return (
+            set(filter(self.before.coverage.covers, missing))
+            if self.before.all(Namespace)
+            else set()
+        )
 
     @property
     def names_lacking_namespace(self) -> list[ObjectName]:
@@ -348,9 +352,9 @@ class ApplyPlan(Record, dict=True):
         return (
             target
             for target in self.targets
-            if isinstance(target.before, ROLLED_OUT)
-            and not self.before.has_all_fields(target.before)
-            and base.get(type(target.before), key_of(target.before)) is None
+            if isinstance(target.stored, ROLLED_OUT)
+            and not self.before.has_all_fields(target.stored)
+            and base.get(type(target.stored), key_of(target.stored)) is None
         )
 
     def earlier_result_of(self, hook: Hook) -> bool | None:

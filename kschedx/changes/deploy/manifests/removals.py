@@ -143,7 +143,7 @@ def _knows_removals(plan: ApplyPlan, change: ManifestChange) -> bool:
     the base, and if the tool is not Helm, whose apply method depends on its version.
     """
     base_keys = change.base.documents.keys() if change.base else set()
-    stored = (target.before for target in plan.targets if target.before)
+    stored = (target.stored for target in plan.targets if target.stored)
     is_deployed_by_helm = any(plan.tool_of(item).remembers_releases for item in stored)
     return (
         plan.before.is_invented

@@ -410,7 +410,7 @@ def apply_non_workloads(plan: ApplyPlan, server: Release) -> Snapshot:
     unread.discard(PodMetrics.kind_name)
     snapshot = replace(
         cluster,
-        unreadable_kinds=cluster.unreadable_kinds | unread,
+        coverage=cluster.coverage.with_unreadable(unread),
         written_configs=plan.written_configs,
         config_makers=plan.config_makers,
     )

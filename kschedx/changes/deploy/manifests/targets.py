@@ -41,6 +41,7 @@ from kschedx.model.cluster.workloads.revisions import with_restart
 from kschedx.model.snapshot.admission.defaults import apply_defaults, with_referenced_template
 from kschedx.model.snapshot.admission.field_owners import applying_tool
 from kschedx.model.snapshot.admission.unread_fields import with_unread_fields_of
+from kschedx.model.snapshot.coverage import ABSENT
 from kschedx.model.snapshot.kinds import ROLLED_OUT
 from kschedx.model.snapshot.snapshot import Snapshot, key_of
 from kschedx.replay.apiserver.write import Refused
@@ -142,7 +143,8 @@ def _target_of_manifest(manifest: Object, sync: Sync) -> Target:
         if isinstance(item, Workload) and write and isinstance(write.after.typed_object, Workload):
             item = item.with_templates_of(write.after.typed_object)
             item = with_facts(item, links=write.after.typed_object.metadata.facts.links)
-        return Target(item, None, name, place, NEW, refused, replaced_object=before)
+        earlier = ABSENT if before else sync.stored.find(type(manifest), key_of(manifest))
+        return Target(item, earlier, name, place, NEW, refused, replaced_object=before)
     # An update gives no new pod to a bare pod, nor to a Job if the update is refused.
     keeps_pods = runs_to_completion(before) and (problems or isinstance(before, Pod))
     item = write.item if write.changes_spec and not keeps_pods else before
@@ -183,7 +185,7 @@ def _apply_autoscalers(written: list[Target], scalers: Scalers) -> Iterator[Targ
 def _apply_autoscaler(target: Target, scalers: Scalers) -> Target:
     """Return a target with the number of replicas at which its autoscaler, if any, settles."""
     item = target.item
-    before = target.before
+    before = target.stored
     if not isinstance(item, Scalable):
         return target
     scaling = scalers.scaling(item, before or target.replaced_object)
@@ -192,7 +194,9 @@ def _apply_autoscaler(target: Target, scalers: Scalers) -> Target:
     sized: Object = item.with_replicas(scaling.final_replicas)
     if before is not None and sized == before:
         sized = before  # `difference_of` and others recognize an unchanged workload by identity
-    return replace(target, item=sized, difference=difference_of(before, sized), scaling=scaling)
+    return replace(
+        target, item=sized, difference=difference_of(target.before, sized), scaling=scaling
+    )
 
 
 def _next_jobs(sync: Sync) -> Iterator[Target]:
@@ -209,4 +213,4 @@ def _next_jobs(sync: Sync) -> Iterator[Target]:
         job = with_unread_fields_of(job, cron_job, sync.stored.before_changes or sync.stored)
         place = sync.manifests.source(manifest)
         stored = sync.stored.get(CronJob, key_of(manifest))
-        yield Target(job, None, ObjectName.of(manifest), place, NEW, stored_cron_job=stored)
+        yield Target(job, ABSENT, ObjectName.of(manifest), place, NEW, stored_cron_job=stored)

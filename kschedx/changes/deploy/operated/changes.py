@@ -57,6 +57,7 @@ from kschedx.model.cluster.operated.run_pods import (
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.cluster.workloads.operators import OperatorResource, operators_of_pod
 from kschedx.model.cluster.workloads.ownership import Owner, controller_chain
+from kschedx.model.snapshot.coverage import ABSENT
 from kschedx.model.snapshot.custom_resources import CustomResource
 from kschedx.model.snapshot.kinds import BY_TYPE
 from kschedx.model.snapshot.snapshot import key_of
@@ -474,7 +475,7 @@ class _Planner:
     ) -> ResourceChange:
         place = self._manifests.source(change.written_resources[0])
         return replace(
-            change, target=Target(workload, before, change.shown_name, place, difference)
+            change, target=Target(workload, before or ABSENT, change.shown_name, place, difference)
         )
 
     def _make_pods(

@@ -8,17 +8,22 @@ from collections.abc import Iterator
 from typing import Final
 
 from kschedx.base.record import replace
+from kschedx.changes.deploy.target import Target
 from kschedx.changes.detection.audit.causes import origin_of_fault
 from kschedx.changes.detection.facts import ClaimBeingDeleted
 from kschedx.changes.detection.next_pod import NextPod
 from kschedx.changes.detection.result import ChangeResult
+from kschedx.changes.scenarios.summary import Summary
 from kschedx.changes.verdicts.origin import RiskOrigin
 from kschedx.changes.verdicts.risk import Obstacle, RiskTopic
 from kschedx.model.api.storage import PersistentVolumeClaim
 from kschedx.model.api.workloads.rollable import Rollable
+from kschedx.model.cluster.admission.pod_creation import creation_refusals
 from kschedx.model.cluster.storage.claims import named_claims
-from kschedx.model.cluster.wording.references import ObjectName
+from kschedx.model.cluster.wording.references import ObjectIdentity, ObjectName
 from kschedx.model.cluster.workloads.pod_counts import workload_state
+from kschedx.model.cluster.workloads.scalers import scaler_of
+from kschedx.rows.refusals import refusal_rows
 
 _ABOUT_NEXT_POD: Final = "next pod"
 
@@ -83,3 +88,29 @@ def failing_workloads(audit: ChangeResult) -> Iterator[RiskOrigin]:
             cause=("pods are missing or not Ready",),
             plural_predicate="are already failing",
         )
+
+
+def idle_targets(audit: ChangeResult) -> Iterator[Target]:
+    """Yield the workloads that want no pod and have none, such as one that is scaled to zero."""
+    for target in audit.targets:
+        workload = target.workload
+        if workload and not (workload.desired_pods or target.pods_in(audit.world)):
+            yield target
+
+
+def refused_first_pods(audit: ChangeResult) -> Iterator[RiskOrigin]:
+    """Yield each idle workload with an autoscaler whose first pod the API server would refuse.
+
+    KEDA may start such a workload at any time. Any other one is switched off on purpose.
+    """
+    rules = audit.world.admission.rules
+    for target in idle_targets(audit):
+        if not scaler_of(ObjectIdentity.of(target.item), audit.before):
+            continue
+        pod = audit.world.admission.next_pod_of(target.item)
+        refusals = creation_refusals(pod, rules, target.item)
+        if refusal := next((each for each in refusals if each.is_certain), None):
+            name = target.shown_name
+            why = Summary(rows=tuple(refusal_rows(refusal)))
+            origin = origin_of_fault(name, f"{name} has no pods, and could get none", why, refusal)
+            yield replace(origin, plural_predicate="have no pods, and could get none")

@@ -5,7 +5,12 @@ from typing import Final
 
 from kschedx.base.words import join_all
 from kschedx.changes.detection.audit.scope import AuditScope
-from kschedx.changes.scenarios.missing_input import SAVE_ALL_PODS, how_to_save_rows, shown_kind
+from kschedx.changes.scenarios.missing_input import (
+    SAVE_AGAIN,
+    SAVE_ALL_PODS,
+    how_to_save_rows,
+    shown_kind,
+)
 from kschedx.changes.verdicts.origin import ABOUT_LATER_ROOM, ABOUT_UNREAD, RiskOrigin
 from kschedx.changes.verdicts.risk import Doubt, DoubtCode
 from kschedx.model.api.core import Namespace, Service, ServiceAccount
@@ -23,6 +28,7 @@ from kschedx.model.cluster.status.missing_facts import describe_unseen_pods
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.snapshot.kinds import BY_NAME, LINK_END_BY_NAME
 from kschedx.model.snapshot.snapshot import Snapshot
+from kschedx.rows.row import Label, Row
 
 ROUTE_KINDS: Final = (Ingress, HTTPRoute, GRPCRoute)
 """The kinds that an audit needs, and that a live cluster lists only on demand."""
@@ -52,9 +58,10 @@ _NEEDED_KINDS: Final[tuple[type[Object], ...]] = (
 
 def doubts_about_input(cluster: Snapshot, scope: AuditScope) -> Iterator[Doubt]:
     """Yield one doubt on the unread kinds, and one on the room if pods or nodes are unread."""
-    namespace = scope.namespace or cluster.sole_namespace
-    subject = ObjectName(Namespace.kind_name, "", namespace or "*")
-    namespaces = (scope.namespace,) if scope.namespace else cluster.only_namespaces or (None,)
+    subject = _subject_of(cluster, scope)
+    namespaces = (
+        (scope.namespace,) if scope.namespace else cluster.coverage.covered_namespaces or (None,)
+    )
     if scope.namespace and not _is_known_namespace(scope.namespace, cluster):
         headline = f"namespace {scope.namespace} may not exist"
         origin = RiskOrigin(subject, headline, "the input has no object in it", about="namespace")
@@ -86,6 +93,21 @@ def doubts_about_input(cluster: Snapshot, scope: AuditScope) -> Iterator[Doubt]:
         yield Doubt.of(origin, DoubtCode.NOT_READ, is_about_outcome=False)
 
 
+def doubt_about_configs(why: str, cluster: Snapshot, scope: AuditScope) -> Doubt:
+    """Return the doubt that a ConfigMap or Secret which running pods require may be gone."""
+    check = "ask the live cluster, or save it anew with kschedx snapshot"
+    rows = (SAVE_AGAIN if cluster.redacted else Row(Label.CHECK, check),)
+    headline = "new pods may not start"
+    origin = RiskOrigin(_subject_of(cluster, scope), headline, why, rows, about="configs")
+    return Doubt.of(origin, DoubtCode.REFERENCE, is_about_outcome=False)
+
+
+def _subject_of(cluster: Snapshot, scope: AuditScope) -> ObjectName:
+    """Return the namespace at which a doubt about the whole input is reported; "*" for all."""
+    namespace = scope.namespace or cluster.coverage.sole_namespace
+    return ObjectName(Namespace.kind_name, "", namespace or "*")
+
+
 def _describe_unread(unread: Sequence[str], cluster: Snapshot) -> str:
     """Return a clause on the kinds whose objects were not read, or not all of them."""
     accounts = ServiceAccount.kind_name
@@ -114,6 +136,4 @@ def _is_namespaced(kind: str) -> bool:
 def _was_read(kind: type[Object], cluster: Snapshot, namespace: str | None) -> bool:
     if kind is ServiceAccount and not _lists_accounts(cluster):
         return False  # each namespace has one, so even a file that claims to be complete lacks them
-    if kind.kind_name in cluster.unrequested_kinds:  # it counts only where it was listed on demand
-        return namespace is not None and cluster.was_read(kind, namespace)
-    return cluster.was_read(kind)
+    return cluster.coverage.gap_in(kind.kind_name, namespace) is None

@@ -47,9 +47,9 @@ def _failing_workloads(change: ChangeResult) -> Iterator[RiskOrigin]:
         target = pods.target
         if target.rollable is None or target.why_not_simulated:
             continue
-        if target.before is None:
+        if target.stored is None:
             yield from _check_predecessors(pods, change)
-        elif typo := _permanent_selector_typo(world, target, target.before):
+        elif typo := _permanent_selector_typo(world, target, target.stored):
             yield RiskOrigin(pods.name, f"{pods.name} has no pods", typo)
         elif target.difference == CHANGED:  # a rollout that does not stop replaces the failing pods
             may_stop = pods.rollout and pods.rollout.outcome.may_not_finish

@@ -334,4 +334,4 @@ def _at_autoscaler_minimum(target: Target, cluster: Snapshot) -> Object:
 
 
 def _is_smaller(target: Target) -> bool:
-    return target.before is not None and replicas_of(target.item) < replicas_of(target.before)
+    return target.stored is not None and replicas_of(target.item) < replicas_of(target.stored)

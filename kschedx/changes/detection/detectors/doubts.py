@@ -33,6 +33,7 @@ from kschedx.changes.scenarios.summary import (
 from kschedx.changes.verdicts.doubt_subject import Uncertainty
 from kschedx.changes.verdicts.origin import ABOUT_MISSING_INPUT, RiskOrigin
 from kschedx.changes.verdicts.risk import ChangeOutcome, Doubt, DoubtCode
+from kschedx.model.api.pod import Pod
 from kschedx.model.api.policy import PodDisruptionBudget
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.cluster.startup.start_obstacles import StartObstacle
@@ -240,7 +241,7 @@ def _missing_pod_doubts(change: ChangeResult) -> Iterator[Doubt]:
             continue
         if simulated < in_input:  # the pods are there, but nothing links them to the workload
             missing = "the ReplicaSets of"
-        elif simulated and cluster.complete:
+        elif simulated and cluster.coverage.has_all(Pod.kind_name):
             continue  # the input has all pods, so the status is out of date
         else:
             missing = f"{in_status - simulated} of the {in_status} Ready pods of"

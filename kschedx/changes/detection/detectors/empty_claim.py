@@ -19,6 +19,7 @@ from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.cluster.storage.claims import named_claims
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.cluster.workloads.ownership import Owner
+from kschedx.model.snapshot.coverage import ABSENT
 from kschedx.model.snapshot.kinds import APPLIED_WORKLOADS
 from kschedx.model.snapshot.snapshot import Snapshot
 
@@ -28,7 +29,7 @@ def detect(change: ChangeResult) -> Iterator[Risk]:
     before = change.before
     after = change.world.snapshot
     for target in change.targets:
-        if target.item is target.before:  # the workload does not change
+        if target.item is target.stored:  # the workload does not change
             continue
         new = target.rollable
         if new is None or not new.desired_pods:
@@ -52,7 +53,7 @@ def _earlier_versions(target: Target, change: ChangeResult) -> Iterator[Rollable
     That is its own version in the cluster. Without one, the workload may have been renamed, so
     yield the deleted workloads of its namespace that share an image repository with it.
     """
-    stored = target.before or target.replaced_object
+    stored = target.stored or target.replaced_object
     if isinstance(stored, Rollable):
         yield stored
         return
@@ -116,7 +117,7 @@ def _mount_of_old_claim(
     return None if several claims or pods leave it open which claim belongs where.
     """
     is_unambiguous = len(abandoned) == 1 and len(empty) == 1 and new.desired_pods == 1
-    if target.before is not None or not is_unambiguous:
+    if target.before is not ABSENT or not is_unambiguous:
         return None
     for volume in new.template.spec.volumes:
         source = volume.persistent_volume_claim

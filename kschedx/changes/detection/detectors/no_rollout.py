@@ -101,7 +101,7 @@ def _check_written_workloads(change: ChangeResult) -> Iterator[Issue]:
 
 def _is_affected(change: ChangeResult, target: Target, item: Rollable) -> bool:
     """Return whether the change may be to blame if the workload's next rollout gets stuck."""
-    old = as_rollable(target.before)
+    old = as_rollable(target.stored)
     # `also_tested_workloads` counts only without a real cluster. In a real one, a new template must
     # answer for a deadlock, even if the manifests before the change (`check --base`) have it too.
     is_suspected = (
@@ -144,7 +144,7 @@ def _check_next_rollout(
     if obstacle is None:
         # A return to the running revision needs no more room later than that revision did.
         is_doubted = change.before.lacks_rest_of_cluster and (
-            strategy_of(item) != strategy_of(target.before)
+            strategy_of(item) != strategy_of(target.stored)
             or not returns_to_running_revision(item, change.before)
         )
         if is_doubted and target.pods_in(start.world):
@@ -214,7 +214,7 @@ def _needs_simulation(change: ChangeResult, target: Target, item: Rollable) -> b
 
 def _was_stuck(change: ChangeResult, target: Target) -> bool:
     """Return whether a rollout would get stuck without the change too."""
-    if (old := as_rollable(target.before)) is None:
+    if (old := as_rollable(target.stored)) is None:
         return False
     restart = Rollout(change.control_plane, change.world.initial.snapshot, [with_restart(old)])
     return not restart.simulate().succeeds
@@ -239,7 +239,7 @@ def _workloads_under_changed_quotas(change: ChangeResult) -> Iterator[Target]:
         item = world.store.workloads.get(owner)
         if not item:
             continue
-        target = Target.of(item, before.get(type(item), key_of(item)))
+        target = Target.of(item, before.find(type(item), key_of(item)))
         is_handled_elsewhere = (
             target.shown_name in change.workloads_lacking_pods
             or target.shown_name in change.rollouts_to_come
@@ -251,7 +251,7 @@ def _workloads_under_changed_quotas(change: ChangeResult) -> Iterator[Target]:
 def _check_against_quotas(change: ChangeResult, target: Target) -> Iterator[Risk]:
     """Yield a risk if a quota stops the next rollout, which would complete without the change."""
     item = target.rollable
-    old = as_rollable(target.before)
+    old = as_rollable(target.stored)
     start = change.placement_result
     if item is None or old is None or not _may_exceed_quota(start.world, target, item):
         return

@@ -139,10 +139,11 @@ def _still_changed_rows(writes: Sequence[Write]) -> Iterator[Row]:
         keeps_fields = write.before.typed_object and write.is_fully_compared and not write.changes
         if isinstance(write, Refused) or (keeps_fields and not write.starts_rollout):
             continue
-        if not write.may_be_unchanged:
+        if write.before.unknown and not isinstance(write, Deleted):
+            names_by_verb["writes"].append(str(write.name))
+        elif not write.may_be_unchanged:
             names_by_verb[_verb_for(write)].append(str(write.name))
         elif write.before.typed_object is None and not write.is_fully_compared:
-            # The input does not say whether the object exists.
             names_by_verb["writes"].append(str(write.name))
     clauses = [f"{verb} {join_few_names(names)}" for verb, names in names_by_verb.items() if names]
     if clauses:
@@ -155,9 +156,7 @@ def _verb_for(write: Write) -> str:
         return "deletes"
     if write.starts_rollout and isinstance(new, Rollable) and new.replaces_pods and not new.paused:
         return "rolls out"
-    return (
-        "creates" if write.before.typed_object is None and not write.before.document else "changes"
-    )
+    return "changes" if write.before.is_stored else "creates"
 
 
 def _location_rows(error: KschedxError, refused: Sequence[Refused]) -> Iterator[Row]:

@@ -89,7 +89,7 @@ def _tiny_memory_risks(change: ChangeResult) -> Iterator[Risk]:
     """Yield a risk for each memory request such as "512m" or "512" that the change introduces."""
     for target in change.targets:
         name = target.shown_name
-        new_amounts = _tiny_memory_requests(target.item) - _tiny_memory_requests(target.before)
+        new_amounts = _tiny_memory_requests(target.item) - _tiny_memory_requests(target.stored)
         for amount in sorted(new_amounts):
             if amount.endswith("m"):
                 size = amount

@@ -18,6 +18,7 @@ from kschedx.changes.detection.detectors import (
     data_loss,
     deadline,
     doubts,
+    earlier_state,
     empty_claim,
     held,
     links,
@@ -87,6 +88,7 @@ DETECTORS: Final[Sequence[Detector]] = (
     waiting_faults.detect,  # in an audit, a workload fails, or its rollout or scale-up would
     possible_rollouts.detect,  # a field that the input lacks may start a harmful rollout
     policies.detect,  # a policy or a webhook may refuse a write or its pods
+    earlier_state.detect,  # a written object may exist already, although the input lacks it
     unread.detect,  # objects of a kind that was not read may show a risk
     assumed_gates.detect,  # a feature gate that is assumed to be off may be on
     room.detect,  # new pods need a place on nodes that were not read
@@ -107,7 +109,7 @@ def find_issues(change: ChangeResult) -> list[Issue]:
     # `issues_of_parts` has the issues of what was simulated separately, such as Helm hooks.
     issues = list(_without_consequences([*issues, *change.issues_of_parts]))
     issues = list(room.without_idle_room(list(_without_idle_doubts(issues))))
-    if change.before.only_namespaces:
+    if change.before.coverage.covered_namespaces:
         issues = list(with_unread_namespaces(issues, change))
     if not (change.options.lists_obstacles and any(isinstance(each, Risk) for each in issues)):
         return issues

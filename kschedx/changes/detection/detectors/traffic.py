@@ -97,7 +97,7 @@ def _keys_with_new_selector(change: ChangeResult) -> set[str]:
 
 def _may_leave_service(target: Target, endpoints: Endpoints) -> bool:
     """Return whether the new pods lack a label or a named port that a Service may need."""
-    old = template_of(target.before or target.item)
+    old = template_of(target.stored or target.item)
     new = target.template
     lost_labels = old.metadata.labels.items() - new.metadata.labels.items()
     minor = endpoints.minor

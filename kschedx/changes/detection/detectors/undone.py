@@ -55,7 +55,7 @@ def detect(change: ChangeResult) -> Iterator[Risk]:
         if scaling.lowers_replicas:
             yield from _dropped_replicas(target, scaling)
         # The workload exists already, and its autoscaler still works after the apply.
-        elif target.before and not scaling.why_autoscaler_is_off:
+        elif target.stored and not scaling.why_autoscaler_is_off:
             yield from _undone_scaling(
                 target.shown_name,
                 scaling.replicas_before_apply,
@@ -114,8 +114,8 @@ def _dropped_replicas(target: Target, scaling: Scaling) -> Iterator[Risk]:
     risk = risk.with_topic_and_origin(RiskTopic.RESET_REPLICAS, origin, says_same=not forced)
     # Taking more than half of a workload's pods is a risk of its own.
     if (
-        isinstance(target.before, Workload)
-        and 2 * scaling.replicas_after_apply < target.before.replicas
+        isinstance(target.stored, Workload)
+        and 2 * scaling.replicas_after_apply < target.stored.replicas
     ):
         yield replace(risk, code=RiskCode.REMOVED)
     yield risk

@@ -1,8 +1,9 @@
 """Raises a doubt if a kind that was not read could hide a risk of the change.
 
 A simulation runs as if the objects that it lacks did not exist. So `kubectl scale` seems to last if
-the HorizontalPodAutoscalers were not read. Each function in `_NEEDS` says which kinds the verdict
-on a part of the change rests on, and `detect` doubts those that were not read.
+the HorizontalPodAutoscalers were not read. Each function in `_NEEDS` says which other kinds the
+verdict on a part of the change rests on, and `detect` doubts those that were not read. The earlier
+state of the written object itself is the subject of `earlier_state.py`.
 
 A kind is "unreadable" if its list was forbidden or has failed. It is "absent" if a file that is not
 known to be complete has no object of it. Most files lack most kinds, so these count only where the
@@ -14,15 +15,15 @@ from collections.abc import Iterable, Iterator, Sequence
 from itertools import islice
 from typing import Final, NamedTuple
 
-from kschedx.base.nested_values import value_at
 from kschedx.base.record import replace
 from kschedx.base.words import join_names
 from kschedx.changes.deploy.kind_roles import KindRole, role_of
-from kschedx.changes.deploy.target import CHANGED, NEW, SAME, SCALED, Target
+from kschedx.changes.deploy.target import CHANGED, NEW, SCALED, Target
 from kschedx.changes.detection.links.relevance import may_touch_links
+from kschedx.changes.detection.new_pods.makers import targets_with_new_pods
 from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.detection.runs import rollouts_in
-from kschedx.changes.scenarios.missing_input import SAVE_ALL_PODS, how_to_save_rows, shown_kind
+from kschedx.changes.scenarios.missing_input import SAVE_ALL_PODS, how_to_settle_rows, shown_kind
 from kschedx.changes.verdicts.origin import (
     ABOUT_LATER_ROOM,
     ABOUT_UNREAD,
@@ -30,10 +31,10 @@ from kschedx.changes.verdicts.origin import (
     RiskOrigin,
 )
 from kschedx.changes.verdicts.risk import Doubt, DoubtCode
-from kschedx.model.api.core import Namespace, Service, ServiceAccount
+from kschedx.model.api.core import Namespace, ServiceAccount
 from kschedx.model.api.event import Event
 from kschedx.model.api.horizontal_autoscaler import HorizontalPodAutoscaler
-from kschedx.model.api.meta import Object
+from kschedx.model.api.meta import Object, ObjectMeta
 from kschedx.model.api.optional import RESOURCE_CLAIM
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.policy import LimitRange, PodDisruptionBudget, ResourceQuota
@@ -47,18 +48,20 @@ from kschedx.model.api.webhooks import (
 )
 from kschedx.model.api.workloads.job import CronJob
 from kschedx.model.api.workloads.replicaset import ReplicaSet
+from kschedx.model.api.workloads.revision import ControllerRevision
+from kschedx.model.api.workloads.rollable import as_rollable
 from kschedx.model.api.workloads.workload import Scalable, Workload
-from kschedx.model.cluster.mutations.mutation import containers_of
+from kschedx.model.cluster.admission.consulted import consulted_kinds
 from kschedx.model.cluster.wording.references import ObjectIdentity, ObjectName
 from kschedx.model.cluster.workloads.ownership import (
     controller_chain,
     pods_in_namespace,
     replica_sets_of,
     replicas_of,
-    templates_of,
 )
 from kschedx.model.cluster.workloads.scalers import scaler_of
 from kschedx.model.snapshot.admission.pod_security import SecurityLevel, traits_of
+from kschedx.model.snapshot.coverage import Gap, Unknown
 from kschedx.model.snapshot.events import workloads_lacking_pods
 from kschedx.model.snapshot.kinds import (
     BY_NAME,
@@ -66,7 +69,7 @@ from kschedx.model.snapshot.kinds import (
     WORKLOADS,
     WORKLOADS_BY_NAME,
 )
-from kschedx.model.snapshot.snapshot import Snapshot
+from kschedx.model.snapshot.snapshot import Snapshot, left_out_owners
 from kschedx.replay.apiserver.write import Deleted, Refused, Write, orphans_dependents
 from kschedx.replay.simulate.controllers.statefulset_claims import deletes_claims_with_set
 from kschedx.rows.row import Row
@@ -99,33 +102,34 @@ def detect(change: ChangeResult) -> Iterator[Doubt]:
     as_read = change.before.before_changes or change.before
     # The cluster of `check --no-cluster` is invented, and has only what the manifests have.
     if as_read.is_invented or (
-        as_read.complete and not (as_read.unreadable_kinds or as_read.unrequested_kinds)
+        as_read.coverage.has_all_kinds and not _lacks_owner(change, as_read)
     ):
         return
-    unmet = [need for needs_of in _NEEDS for need in needs_of(change) if _is_unmet(need, as_read)]
+    needs = (need for needs_of in _NEEDS for need in needs_of(change))
+    unmet = [need for need in needs if _is_unmet(need, as_read)]
     of_links = _unmet_needs_of_links(change, unmet)
     unmet += (need for need in of_links if not need.is_outside)
     yield from _doubts_about_other_namespaces([need for need in of_links if need.is_outside])
-    groups: dict[tuple[ObjectName, str, bool], list[_Need]] = {}
+    groups: dict[tuple[ObjectName, str, str], list[_Need]] = {}
     for need in unmet:
-        is_unreadable = need.kind.kind_name in as_read.unreadable_kinds
-        groups.setdefault((need.subject, need.effect, is_unreadable), []).append(need)
+        groups.setdefault((need.subject, need.effect, _describe_gap(need, as_read)), []).append(
+            need
+        )
     rows = _rows_on_input(unmet, as_read) if unmet else ()
-    for (subject, effect, is_unreadable), needs in groups.items():
-        kinds = _kind_names(needs)
+    for (subject, effect, gap), group in groups.items():
+        kinds = _kind_names(group)
         shown_kinds = join_names([shown_kind(kind) for kind in kinds], "or")
         headline = effect.format(
             kind=shown_kinds, name=replace(subject, kind=shown_kind(subject.kind))
         )
-        verb = "could be listed" if is_unreadable else "were read"
-        why = f"no {shown_kinds} objects {verb}"
+        why = gap.format(kind=shown_kinds)
         # `check` reports the objects with the same cause together.
         about = (ABOUT_UNREAD_LINK if effect == _MAY_BREAK_LINK else ABOUT_UNREAD) + kinds[0]
         origin = RiskOrigin(subject, headline, why, rows, about=about, cause=(why, effect))
         yield Doubt.of(
             origin,
             DoubtCode.NOT_READ,
-            is_about_outcome=needs[0].is_about_outcome,
+            is_about_outcome=group[0].is_about_outcome,
             details=tuple(kinds),
         )
 
@@ -169,9 +173,39 @@ def _is_unmet(need: _Need, as_read: Snapshot) -> bool:
     is_in_new_namespace = as_read.lacks_namespace(need.subject.namespace)
     if is_in_new_namespace and BY_NAME[need.kind.kind_name].namespaced:
         return False
-    if need.kind.kind_name in as_read.unreadable_kinds:
-        return need.if_unreadable
-    return need.if_absent and not as_read.was_read(need.kind)
+    gap = _gap_of(need, as_read)
+    if gap is None:
+        return False
+    return need.if_unreadable if gap.reason.was_asked_in_vain else need.if_absent
+
+
+def _gap_of(need: _Need, as_read: Snapshot) -> Unknown | None:
+    kind = need.kind.kind_name
+    if gap := as_read.coverage.gap(kind):
+        return gap
+    left_out = _left_out_kinds(need.subject.deciding_namespace, as_read)
+    return Unknown(kind, Gap.OWNER_LEFT_OUT) if kind in left_out else None
+
+
+def _left_out_kinds(namespace: str, as_read: Snapshot) -> set[str]:
+    """Return the kinds of which a file evidently lacks an object in a namespace."""
+    if not namespace or as_read.taken_at:
+        return set()  # in the lists of a live cluster, that only shows a deletion under way
+    return {kind for kind, _ in left_out_owners(as_read, namespace)}
+
+
+def _lacks_owner(change: ChangeResult, as_read: Snapshot) -> bool:
+    namespaces = {write.name.deciding_namespace for write in change.writes}
+    return any(_left_out_kinds(namespace, as_read) for namespace in namespaces)
+
+
+def _describe_gap(need: _Need, as_read: Snapshot) -> str:
+    """Return a clause on why a kind is unknown, in which "{kind}" stands for it."""
+    gap = _gap_of(need, as_read)
+    if gap is not None and gap.reason is Gap.OWNER_LEFT_OUT:
+        return "the input lacks a {kind} that owns some of its objects"
+    is_unreadable = gap is not None and gap.reason.was_asked_in_vain
+    return f"no {{kind}} objects {'could be listed' if is_unreadable else 'were read'}"
 
 
 def _kind_names(needs: Iterable[_Need]) -> list[str]:
@@ -181,14 +215,7 @@ def _kind_names(needs: Iterable[_Need]) -> list[str]:
 def _rows_on_input(needs: Sequence[_Need], as_read: Snapshot) -> tuple[Row, ...]:
     """Return the advice that settles all the doubts, so that an answer shows it only once."""
     kinds = _kind_names(needs)
-    if Pod.kind_name in kinds:
-        return (SAVE_ALL_PODS,)
-    rows = how_to_save_rows(as_read, *kinds)
-    if as_read.complete or not as_read.unreadable_kinds.isdisjoint(kinds):
-        return rows
-    return tuple(
-        replace(row, text=f"{row.text}. If there are none, add --complete") for row in rows
-    )
+    return (SAVE_ALL_PODS,) if Pod.kind_name in kinds else how_to_settle_rows(as_read, *kinds)
 
 
 def _changing_writes(writes: Iterable[Write]) -> Iterator[Write]:
@@ -200,30 +227,54 @@ def _changing_writes(writes: Iterable[Write]) -> Iterator[Write]:
             yield write
 
 
-def _needs_of_new_pods(change: ChangeResult) -> Iterator[_Need]:
-    """Yield the kinds that may refuse the pods of a written workload."""
-    for target in change.targets:
-        name = target.shown_name
-        if target.difference == SAME or target.refused_fields or not replicas_of(target.item):
-            continue
-        # Without the rest of the cluster, the doubt `room` covers what admits an ordinary pod.
-        has_room_doubt = change.before.lacks_rest_of_cluster
-        for kind in _kinds_that_limit_what_is_new(target, change):
-            if not (has_room_doubt and kind is Namespace):
+def _needs_of_admission(change: ChangeResult) -> Iterator[_Need]:
+    """Yield the kinds that admission consults for new pods, unless running pods speak for these."""
+    cron_jobs = (target for target in change.targets if target.stored_cron_job is not None)
+    targets = {target.shown_name: target for target in (*cron_jobs, *targets_with_new_pods(change))}
+    written = {target.shown_name for target in change.targets}
+    for name, target in targets.items():
+        pod = Pod(metadata=ObjectMeta(namespace=name.namespace), spec=target.template.spec)
+        is_additional = _needs_additional_pod(target, change)
+        for consulted in consulted_kinds(
+            pod, target.item, change.world.snapshot, is_additional=is_additional
+        ):
+            if consulted.is_untested:
                 # `missing_fact` reports these kinds for any new pod if they are unreadable.
-                yield _Need(name, kind, _REFUSES_PODS, if_unreadable=False, is_about_outcome=True)
-        if not has_room_doubt:
-            for kind in _kinds_of_admission(change):
-                yield _Need(name, kind, _REFUSES_PODS, if_absent=False, is_about_outcome=True)
-        elif violation := _new_security_violation(target, change):
-            effect = f"Pod Security may refuse the pods of {{name}} ({violation})"
-            yield _Need(name, Namespace, effect, is_about_outcome=True)
-        if _lacks_pods_silently(target, change.before):
-            effect = "an {kind} may show that the pods of {name} are refused"
-            yield _Need(name, Event, effect, if_absent=False, is_about_outcome=True)
-        if target.template.spec.resource_claims:
-            effect = "a {kind} may hold the devices that {name} needs"
-            yield _Need(name, RESOURCE_CLAIM.value, effect, if_absent=False, is_about_outcome=True)
+                yield _Need(
+                    name, consulted.kind, _REFUSES_PODS, if_unreadable=False, is_about_outcome=True
+                )
+        if name in written:
+            yield from _needs_of_written_workload(target, change)
+
+
+def _needs_additional_pod(target: Target, change: ChangeResult) -> bool:
+    """Return whether a workload has more pods than before, at least for a time."""
+    if target.stored is None or replicas_of(target.item) > replicas_of(target.stored):
+        return True
+    # Any other rollout goes on under a full quota, because it may stop an old pod first.
+    if target.difference == CHANGED and target.rollable and target.rollable.needs_spare_capacity:
+        return True
+    # A DaemonSet may get more nodes, and any workload may have lacked pods.
+    before = change.world.initial.store.pods_of_workload(target.owner)
+    return sum(not live.pod.terminating for live in target.pods_in(change.world)) > len(before)
+
+
+def _needs_of_written_workload(target: Target, change: ChangeResult) -> Iterator[_Need]:
+    """Yield the kinds that may stop the pods of a written workload in ways that no model has."""
+    name = target.shown_name
+    # Without the rest of the cluster, the doubt `room` covers what admits an ordinary pod.
+    if not change.before.lacks_rest_of_cluster:
+        for kind in _kinds_of_admission(change):
+            yield _Need(name, kind, _REFUSES_PODS, if_absent=False, is_about_outcome=True)
+    elif violation := _new_security_violation(target, change):
+        effect = f"Pod Security may refuse the pods of {{name}} ({violation})"
+        yield _Need(name, Namespace, effect, is_about_outcome=True)
+    if _lacks_pods_silently(target, change.before):
+        effect = "an {kind} may show that the pods of {name} are refused"
+        yield _Need(name, Event, effect, if_absent=False, is_about_outcome=True)
+    if target.template.spec.resource_claims:
+        effect = "a {kind} may hold the devices that {name} needs"
+        yield _Need(name, RESOURCE_CLAIM.value, effect, if_absent=False, is_about_outcome=True)
 
 
 def _kinds_of_admission(change: ChangeResult) -> Iterator[type[Object]]:
@@ -239,7 +290,7 @@ def _new_security_violation(target: Target, change: ChangeResult) -> str:
     only the level baseline is asked, since most ordinary pods fall short of restricted.
     """
     minor = change.control_plane.server.minor
-    old = target.stored_cron_job or target.before
+    old = target.stored_cron_job or target.stored
     old_traits = (old and traits_of(old, change.before)) or frozenset()
     new_traits = traits_of(target.item, change.world.snapshot) or frozenset()
     for level in ("baseline", "restricted") if old else ("baseline",):
@@ -254,45 +305,38 @@ def _new_security_violation(target: Target, change: ChangeResult) -> str:
 def _lacks_pods_silently(target: Target, cluster: Snapshot) -> bool:
     """Return whether a workload already lacks pods, and only unread Events could say why."""
     as_read = cluster.before_changes or cluster
-    if Event.kind_name not in as_read.unreadable_kinds:
+    if not as_read.coverage.is_unreadable(Event.kind_name):
         return False
     silent = (item for item in workloads_lacking_pods(as_read) if not item.reports_refused_pods)
     return target.shown_name in map(ObjectName.of, silent)
 
 
-def _kinds_that_limit_what_is_new(target: Target, change: ChangeResult) -> Iterator[type[Object]]:
-    """Yield the kinds that may refuse a workload's new pods although they admit its old ones."""
-    old = target.before
-    new = target.item
-    if old is None or target.difference == NEW:
-        yield from (ResourceQuota, LimitRange, Namespace)
-        return
-    has_other_resources = _resources_of(old) != _resources_of(new)
-    # Any other rollout goes on under a full quota, because it may stop an old pod first.
-    surges = (
-        target.difference == CHANGED and target.rollable and target.rollable.needs_spare_capacity
-    )
-    if has_other_resources or surges or replicas_of(new) > replicas_of(old):
-        yield ResourceQuota
-    if has_other_resources:
-        yield LimitRange
-    old_traits = traits_of(old, change.before) or frozenset()
-    if (traits_of(new, change.world.snapshot) or frozenset()) - old_traits:
-        yield Namespace  # its labels set the level of Pod Security
+def _needs_of_counted_workloads(change: ChangeResult) -> Iterator[_Need]:
+    """Yield the kind of each new workload whose number a quota limits."""
+    for target in change.targets:
+        if target.difference != NEW or type(target.item) not in WORKLOADS:
+            continue
+        kind = BY_TYPE[type(target.item)]
+        quotas = change.world.snapshot.in_namespace(ResourceQuota, target.item.namespace).values()
+        if any(f"count/{kind.plural}.{kind.groups[0]}" in quota.spec.hard for quota in quotas):
+            effect = "a {kind} may take the quota that {name} needs"
+            yield _Need(target.shown_name, kind.type, effect, is_about_outcome=True)
 
 
-def _resources_of(item: Object) -> list[object]:
-    """Return the requests and limits of a workload's pods and containers."""
-    specs = [template.spec for template in templates_of(item)]
-    containers = (container for spec in specs for container in containers_of(spec))
-    return [*(spec.resources for spec in specs), *(container.resources for container in containers)]
+def _needs_of_running_rollouts(change: ChangeResult) -> Iterator[_Need]:
+    """Yield the revisions, which alone show which pods of a DaemonSet are updated already."""
+    for rollout in change.rollouts:
+        stored = as_rollable(rollout.stored)
+        if stored and stored.one_per_node and stored.is_rolling_out:
+            effect = "a {kind} may show that more pods of {name} have to be replaced"
+            yield _Need(rollout.name, ControllerRevision, effect, is_about_outcome=True)
 
 
 def _needs_of_replicas(change: ChangeResult) -> Iterator[_Need]:
     """Yield the kinds that may take a number of replicas back, or not get along with it."""
     for target in change.targets:
         name = target.shown_name
-        old = target.before
+        old = target.stored
         new = target.item
         if not isinstance(new, Scalable) or not new.replicas or target.refused_fields:
             continue
@@ -306,45 +350,18 @@ def _needs_of_replicas(change: ChangeResult) -> Iterator[_Need]:
 
 
 def _needs_of_written_objects(change: ChangeResult) -> Iterator[_Need]:
-    """Yield the kinds that may refuse a write, or have the object that it replaces."""
+    """Yield the quotas as a need of each write that one may refuse."""
     for write in _changing_writes(change.writes):
-        name = write.name
-        if isinstance(write, Deleted) or isinstance(write.after.typed_object, Workload):
+        item = write.after.typed_object
+        if isinstance(write, Deleted) or isinstance(item, Workload) or not write.name.namespace:
             continue
-        is_claim = isinstance(write.after.typed_object, PersistentVolumeClaim)
-        is_created = (
-            write.before.typed_object is None and not write.before.document and write.after.document
-        )
-        if name.namespace and (is_created or (is_claim and write.changes_spec)):
+        is_claim = isinstance(item, PersistentVolumeClaim)
+        may_be_created = not write.before.is_stored and write.after.document
+        if may_be_created or (is_claim and write.changes_spec):
             # A quota can count any kind, but that is rare for other kinds than these.
-            is_usual = is_claim or isinstance(write.after.typed_object, Pod)
-            yield _Need(
-                name, ResourceQuota, "a {kind} may refuse {name}", is_usual, is_about_outcome=True
-            )
-        if name.kind == Service.kind_name:
-            if _may_redirect_service(write):
-                yield _Need(name, Service, "{name} may lose its endpoints")
-        elif (
-            write.after.typed_object is not None
-            and write.before.typed_object is None
-            and name.kind in BY_NAME
-        ):
-            yield _Need(
-                name,
-                type(write.after.typed_object),
-                "{name} may exist already, with other values",
-                is_claim,
-            )
-
-
-def _may_redirect_service(write: Write) -> bool:
-    """Return whether a write of a Service sets the fields that choose its endpoints."""
-    if write.before.document:  # the earlier manifest shows what changes
-        paths = (change.path for change in write.changes)
-        return any(path[:2] in (("spec", "selector"), ("spec", "ports")) for path in paths)
-    return bool(value_at(write.after.document, "spec")) or any(
-        change.path[:1] == ("spec",) for change in write.changes
-    )
+            is_usual = is_claim or isinstance(item, Pod)
+            effect = "a {kind} may refuse {name}"
+            yield _Need(write.name, ResourceQuota, effect, is_usual, is_about_outcome=True)
 
 
 def _needs_of_affected_workloads(change: ChangeResult) -> Iterator[_Need]:
@@ -370,7 +387,7 @@ def _needs_of_writes_outside_runs(change: ChangeResult) -> Iterator[_Need]:
             if (new or write.before.typed_object) and not isinstance(new, Workload):
                 yield _Need(write.name, Pod, "a {kind} may be harmed by the change of {name}")
     for target in (pods.target for pods in change.pods_outside_runs):
-        old = target.before
+        old = target.stored
         if not (isinstance(old, Workload) and old.uses_replica_sets and old.replicas):
             continue
         if target.difference == SCALED and not replica_sets_of(change.before, old):
@@ -450,7 +467,9 @@ def _needs_of_later_runs(change: ChangeResult) -> Iterator[_Need]:
 
 
 _NEEDS: Final = (
-    _needs_of_new_pods,
+    _needs_of_admission,
+    _needs_of_counted_workloads,
+    _needs_of_running_rollouts,
     _needs_of_replicas,
     _needs_of_written_objects,
     _needs_of_affected_workloads,

@@ -27,7 +27,7 @@ def detect(change: ChangeResult) -> Iterator[Issue]:
     if scope is None:
         return
     # Imported here, because only an audit needs them.
-    from kschedx.changes.detection.audit.next_pods import failing_workloads
+    from kschedx.changes.detection.audit.next_pods import failing_workloads, refused_first_pods
     from kschedx.changes.detection.audit.rollouts import Rollouts
 
     restarts = change.restarts.newly_failing if change.restarts else ()
@@ -36,6 +36,9 @@ def detect(change: ChangeResult) -> Iterator[Issue]:
         if origin.object not in failing:
             failing.add(origin.object)
             yield Risk.of(RiskCode.SIDE_EFFECT, RiskTopic.ALREADY_FAILING, origin)
+
+    for origin in refused_first_pods(change):
+        yield Risk.of(RiskCode.NO_SCALE_UP, RiskTopic.MAXIMUM_OUT_OF_REACH, origin)
 
     rollouts = Rollouts(change, scope, failing)
     for found in rollouts.stuck_restarts():

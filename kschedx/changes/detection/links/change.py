@@ -141,7 +141,7 @@ def _rolled_out_without_write(result: ChangeResult) -> dict[ObjectName, ChangedO
     """Return the workloads that get new pods in another way, as when Reloader restarts them."""
     written = {write.name for write in result.writes}
     return {
-        target.shown_name: ChangedObject(target.before, target.item, result.before)
+        target.shown_name: ChangedObject(target.stored, target.item, result.before)
         for target in result.targets
         if target.difference == CHANGED and target.shown_name not in written
     }

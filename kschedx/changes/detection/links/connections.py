@@ -301,7 +301,7 @@ class Traffic(Policies):
             others = (each for each in selected if each.name != connection.server_name)
             return None if any(map(_may_be_proxy, others)) else False
         snapshot = self.cluster.snapshot
-        names = () if snapshot.only_namespaces else snapshot.all(Namespace)
+        names = () if snapshot.coverage.covered_namespaces else snapshot.all(Namespace)
         if not (names and all(self.cluster.has_all(Pod, name) for name in names)):
             return None
         for name in names:

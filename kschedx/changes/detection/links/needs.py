@@ -22,7 +22,7 @@ from kschedx.changes.detection.result import ChangeResult
 from kschedx.model.api.core import Service
 from kschedx.model.api.network_policies import NetworkPolicy
 from kschedx.model.cluster.wording.references import ObjectName
-from kschedx.model.cluster.workloads.ownership import replicas_of
+from kschedx.model.cluster.workloads.ownership import wants_pods
 from kschedx.model.snapshot.kinds import LINK_END_BY_NAME
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.apiserver.write import Deleted, Refused
@@ -39,7 +39,9 @@ def kinds_that_may_hide_a_risk(result: ChangeResult) -> Iterator[NeededKind]:
     with_room_doubt = {
         target.shown_name
         for target in result.targets
-        if target.difference != SAME and replicas_of(target.item) and cluster.only_namespaces
+        if target.difference != SAME
+        and wants_pods(target.item)
+        and cluster.coverage.covered_namespaces
     }
     for need in needs:
         is_covered = need.subject in with_room_doubt and need.kind.kind_name in LINK_END_BY_NAME
@@ -51,7 +53,7 @@ def kinds_that_may_hide_a_risk(result: ChangeResult) -> Iterator[NeededKind]:
 def is_unread_only_outside(need: NeededKind, cluster: Snapshot) -> bool:
     """Return whether a kind that is needed everywhere was read in all of the user's namespaces."""
     is_of_links = need.kind.kind_name in LINK_END_BY_NAME
-    if need.namespace or not (is_of_links and cluster.covers(need.subject.namespace)):
+    if need.namespace or not (is_of_links and cluster.coverage.covers(need.subject.namespace)):
         return False
     return all(_was_read(part, cluster) for part in _readable_parts(need, cluster))
 
@@ -62,17 +64,19 @@ def kinds_to_list(result: ChangeResult) -> Iterator[NeededKind]:
     change = LinkedChange.of(result)
     for need in (*_needs(change, is_live=True), *_needs_of_fixes(change)):
         name = need.kind.kind_name
-        is_unasked = name in cluster.unrequested_kinds and name not in cluster.unreadable_kinds
-        if name in LINK_END_BY_NAME and is_unasked:
+        if name in LINK_END_BY_NAME and cluster.coverage.is_unasked(name):
             parts = _readable_parts(need, cluster)
             yield from (part for part in parts if not _was_read(part, cluster))
 
 
 def _readable_parts(need: NeededKind, cluster: Snapshot) -> list[NeededKind]:
     """Return the need, or its parts in the user's own namespaces if no others may be read."""
-    if cluster.covers(need.namespace) or not LINK_END_BY_NAME[need.kind.kind_name].namespaced:
+    if (
+        cluster.coverage.covers(need.namespace)
+        or not LINK_END_BY_NAME[need.kind.kind_name].namespaced
+    ):
         return [need]
-    own = () if need.namespace else cluster.only_namespaces
+    own = () if need.namespace else cluster.coverage.covered_namespaces
     return [need._replace(namespace=namespace) for namespace in own]
 
 
@@ -173,9 +177,6 @@ def _broken_links(
 def _was_read(need: NeededKind, cluster: Snapshot) -> bool:
     """Return whether the cluster has no further objects of a kind where they are needed."""
     as_read = cluster.before_changes or cluster
-    kind = need.kind
     if as_read.lacks_namespace(need.namespace or ""):
         return True  # the change creates the namespace
-    if kind.kind_name not in as_read.unrequested_kinds:
-        return as_read.was_read(kind)
-    return need.namespace is not None and as_read.was_read(kind, need.namespace)
+    return as_read.coverage.gap_in(need.kind.kind_name, need.namespace) is None

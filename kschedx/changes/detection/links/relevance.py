@@ -40,10 +40,10 @@ def may_touch_links(change: ChangeResult) -> bool:
 
     rolled_out = (target for target in change.targets if target.difference == CHANGED)
     return any(
-        _may_leave_service(target.before, cluster, selected_labels)
-        or _may_change_end(target.before, target.item, cluster)
+        _may_leave_service(target.stored, cluster, selected_labels)
+        or _may_change_end(target.stored, target.item, cluster)
         for target in rolled_out
-        if isinstance(target.before, Workload) and isinstance(target.item, Workload)
+        if isinstance(target.stored, Workload) and isinstance(target.item, Workload)
     )
 
 

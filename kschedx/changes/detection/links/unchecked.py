@@ -15,6 +15,7 @@ from kschedx.model.api.network_policies import CalicoPolicy, CiliumPolicy, Netwo
 from kschedx.model.api.pod import Pod
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.snapshot.admission.pod_links import pod_links_of
+from kschedx.model.snapshot.coverage import Omission
 from kschedx.model.snapshot.kinds import KINDS_WITH_FULL_TEMPLATE, LINK_END_BY_NAME
 from kschedx.replay.apiserver.write import Refused
 
@@ -58,7 +59,7 @@ def _doubts_about_plugin_policies(change: LinkedChange) -> Iterator[Doubt]:
 def _doubts_about_unknown_addresses(change: LinkedChange) -> Iterator[Doubt]:
     """Yield a doubt for a change that may break an address which an older snapshot lacks."""
     cluster = change.after
-    if cluster.running.is_invented or not cluster.running.may_lack_fields:
+    if cluster.running.is_invented or not cluster.running.coverage.lacks(Omission.UNSAVED_FIELDS):
         return
     for name, changed in change.changed.items():
         if not (removes_service_or_port(changed) or changed.changes_spec_of(NetworkPolicy)):

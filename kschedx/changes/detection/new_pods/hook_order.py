@@ -36,7 +36,7 @@ from kschedx.model.cluster.admission.named_objects import named_object_exists
 from kschedx.model.cluster.startup.required_objects import required_by_ready_pods
 from kschedx.model.cluster.startup.start_obstacles import StartObstacle
 from kschedx.model.cluster.wording.references import ObjectName
-from kschedx.model.cluster.workloads.ownership import replicas_of
+from kschedx.model.cluster.workloads.ownership import wants_pods
 from kschedx.model.snapshot.admission.requirements import CONFIG_KINDS
 from kschedx.model.snapshot.kinds import BY_NAME
 from kschedx.rows.row import Label, Row
@@ -100,7 +100,7 @@ def issues_of_workloads(plan: ApplyPlan) -> Iterator[Issue]:
     """Yield an issue for each ordinary workload that needs a hook which is late or goes early."""
     for target in plan.targets:
         name = target.shown_name
-        if plan.manifests.first_run_of(name.as_tuple) or not replicas_of(target.item):
+        if plan.manifests.first_run_of(name.as_tuple) or not wants_pods(target.item):
             continue
         if deleter := _deleted_by_other_release(name, target.item, plan.manifests):
             yield _risk_of_foreign_hook(target, deleter, plan)

@@ -272,12 +272,12 @@ def _submitted_workloads(applied: SimulatedApply, snapshot: Snapshot) -> Iterato
         # Kueue suspends a job as a whole. For other kinds, it holds back the pods with a gate.
         is_job = integration_of(item.kind_name).suspends
         is_enabled = not frameworks or integration.framework in frameworks
-        is_existing_pod = target.before and name.kind == "Pod"
+        is_existing_pod = target.stored and name.kind == "Pod"
         if not (integration.framework and is_enabled) or is_existing_pod:
             continue
 
         metadata = job_metadata_by_cron_job.get(name, item.metadata)
-        if is_job and workload and target.before:
+        if is_job and workload and target.stored:
             if not workload.suspended:
                 continue  # it has been admitted, and does not run again
             workload = manifests.applied_objects.get(type(workload), key_of(workload)) or workload

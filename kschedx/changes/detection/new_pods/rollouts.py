@@ -317,7 +317,7 @@ def _written_targets(applied: SimulatedApply) -> list[Target]:
     return [
         target
         for target in applied.targets
-        if target.item is not target.before
+        if target.item is not target.stored
         and target.shown_name not in applied.scenario.refusals_by_workload
     ]
 

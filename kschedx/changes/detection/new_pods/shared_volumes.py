@@ -77,7 +77,7 @@ def _find_conflict(
     if has_several_pods and may_spread:
         return _REPLICA_CONFLICT
     # An old pod that does not use the claim cannot block this rollout.
-    if surges and claim_name in named_claims(template_of(target.before or target.item).spec):
+    if surges and claim_name in named_claims(template_of(target.stored or target.item).spec):
         return _SURGE_CONFLICT
     if other := _other_user(applied, target, claim_name):
         why = f"{other.shown_name} uses it too, and on another node one of them waits"
@@ -129,7 +129,7 @@ def _keeps_together(term: PodAffinityTerm, target: Target, applied: SimulatedApp
     namespace = target.shown_name.namespace
     if term.namespace_selector is not None or set(term.namespaces) - {namespace}:
         return False
-    templates = target.template, template_of(target.before or target.item)
+    templates = target.template, template_of(target.stored or target.item)
     if not all(may_match(term.label_selector, template.metadata.labels) for template in templates):
         return False
     # A pod may also follow the selected pods of another workload, wherever those are. So every

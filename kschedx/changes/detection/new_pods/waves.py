@@ -24,9 +24,10 @@ from kschedx.model.api.meta import Object
 from kschedx.model.api.storage import WAIT_FOR_FIRST_CONSUMER, PersistentVolumeClaim, StorageClass
 from kschedx.model.cluster.storage.claims import named_claims, storage_class_name
 from kschedx.model.cluster.wording.references import ObjectName
-from kschedx.model.cluster.workloads.ownership import replicas_of, template_of
+from kschedx.model.cluster.workloads.ownership import template_of, wants_pods
 from kschedx.model.snapshot.admission.admit import Admission
 from kschedx.model.snapshot.admission.requirements import CONFIG_KINDS, requirements_of
+from kschedx.model.snapshot.coverage import ABSENT
 from kschedx.model.snapshot.kinds import BY_NAME
 from kschedx.rows.row import Label, Row
 
@@ -48,7 +49,7 @@ def wave_risks(plan: ApplyPlan) -> Iterator[Risk]:
         if (
             isinstance(item, KINDS_WITH_PODS)
             and manifests.rules_for(ObjectName.of(item).as_tuple).is_deployed(item)
-            and replicas_of(item)
+            and wants_pods(item)
         ):
             workload = ObjectName.of(item)
             for kind, name in needed_objects(manifests, item):
@@ -109,7 +110,7 @@ def _is_missing(plan: ApplyPlan, kind: str, name: str, dependent: Object) -> boo
     if kind in CONFIG_KINDS:
         # ConfigMaps and Secrets are not read from the cluster. One is known to be new only if the
         # base lacks it, or if none of the workloads exists yet, as in a first sync.
-        return plan.base is not None or not any(target.before for target in plan.targets)
+        return plan.base is not None or all(target.before is ABSENT for target in plan.targets)
     object_type = BY_NAME[kind].type
     namespaced_key = f"{dependent.namespace}/{name}"
     is_stored = cluster.get(object_type, name) or cluster.get(object_type, namespaced_key)

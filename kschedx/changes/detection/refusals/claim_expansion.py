@@ -19,6 +19,7 @@ from kschedx.model.cluster.wording.command_line import (
     CommandLine,
 )
 from kschedx.model.cluster.wording.printed_commands import compact_json, kubectl
+from kschedx.model.snapshot.coverage import Omission
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.rows.row import Label, Row
 
@@ -59,7 +60,9 @@ def plan_claim_expansion(old: Rollable, new: Rollable, cluster: Snapshot) -> Cla
         for storage_class in filter(None, classes):
             # An absent allowVolumeExpansion means false, unless the input may omit the field.
             allows_expansion = storage_class.allow_volume_expansion
-            is_known = allows_expansion is not None or not cluster.may_lack_fields
+            is_known = allows_expansion is not None or not cluster.coverage.lacks(
+                Omission.UNSAVED_FIELDS
+            )
             if is_known and not allows_expansion:
                 return _plan_with_note(
                     "existing claims keep their size: "

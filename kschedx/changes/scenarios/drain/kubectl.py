@@ -19,6 +19,7 @@ from typing import Final, Self
 from kschedx.base.record import Record, replace
 from kschedx.model.api.pod import MIRROR_POD_ANNOTATION
 from kschedx.model.api.selectors import EVERYTHING, Selector
+from kschedx.model.api.workloads.daemonset import DaemonSet
 from kschedx.model.cluster.clock import Seconds, grace_period
 from kschedx.replay.simulate import nodes
 from kschedx.replay.simulate.events import CLIENT, Disruption
@@ -194,7 +195,8 @@ def _has_daemon_set(world: World, live: LivePod) -> bool:
     If the DaemonSet is gone, kubectl drain --force evicts the pod like any other.
     """
     # An incomplete snapshot may simply lack the DaemonSet.
-    exists = live.owner in world.store.workloads or not world.snapshot.complete
+    has_all = world.snapshot.coverage.has_all(DaemonSet.kind_name)
+    exists = live.owner in world.store.workloads or not has_all
     return _is_daemon(live) and not live.terminal and exists
 
 

@@ -208,7 +208,7 @@ class NotStarted(PlacedDiagnosis):
         # Without a SandboxChanged event, `interrupted` means that the node became Ready again.
         if self.interrupted and not latest_event(evidence.snapshot, evidence.pod, "SandboxChanged"):
             yield Row(Label.FOUND, _READY_AGAIN_TEXT)
-        if Event.__name__ in evidence.snapshot.unreadable_kinds:
+        if evidence.snapshot.coverage.is_unreadable(Event.__name__):
             yield Row(Label.UNSURE, "the pod's events could not be listed")
 
     def outlook(self, evidence: Evidence) -> Outlook | None:

@@ -21,6 +21,7 @@ from kschedx.diagnosis.diagnoses.kubelet.placed import (
 )
 from kschedx.diagnosis.evidence import Evidence
 from kschedx.diagnosis.forecasts.outlook import STAYS, Outlook, waiting_outlook
+from kschedx.model.api.pod import Pod
 from kschedx.model.cluster.startup.start_progress import StartProgress, unmounted_volumes
 from kschedx.model.cluster.status.events import ReportedMessage
 from kschedx.model.cluster.status.needs import Need, NeedKind
@@ -167,7 +168,7 @@ class NoIpAddress(PlacedDiagnosis):
         node_name = evidence.pod.spec.node_name
         phrase = main_error_phrase(event)
         node = evidence.cluster.nodes.get(node_name)
-        are_all_pods_read = evidence.snapshot.complete
+        are_all_pods_read = evidence.snapshot.coverage.has_all(Pod.kind_name)
         has_few_pods = are_all_pods_read and node is not None and len(node.pods) < _FEW_PODS
         # Some IPAM plugins can leak the addresses of deleted pods. If each node has its own range,
         # suspect a leak only if the node has too few pods to have used that range up.

@@ -140,7 +140,11 @@ class NoPartner(Diagnosis):
         if self.term_count > 1:
             return "no running pod matches every term of its pod affinity"
         # An incomplete snapshot may lack a pod that exists in the cluster.
-        absence = "there is none" if evidence.snapshot.complete else "none was read"
+        absence = (
+            "there is none"
+            if evidence.snapshot.coverage.has_all(Pod.kind_name)
+            else "none was read"
+        )
         labels = _describe_own_selector(self.selector, evidence)
         return f"it must run next to a pod {labels}, and {absence} in {self.namespaces}"
 

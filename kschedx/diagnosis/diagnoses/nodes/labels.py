@@ -444,7 +444,7 @@ def _rows_on_unreplayed_message(evidence: Evidence) -> Iterator[Row]:
     This is only for a text input, such as the output of `kubectl describe`. No fix is replayed for
     a text, so nothing else would show the reason of an earlier filter.
     """
-    message = quoted_reason(evidence.pod) if evidence.snapshot.unknown_fields else ""
+    message = quoted_reason(evidence.pod) if evidence.snapshot.coverage.has_excerpts else ""
     if message and not re.search(SELECTOR_REASON, message):
         yield Row.of(Label.REPORTED, Statement(message, recorded_origin(evidence)))
 

@@ -71,7 +71,7 @@ def may_lack_blocking_pods(evidence: Evidence) -> bool:
     The replay may then see room where the cluster has none.
     """
     message = quoted_reason(evidence.pod)
-    return evidence.snapshot.lacks_pods and bool(re.search(ROOM_REASON, message))
+    return evidence.snapshot.coverage.lacks_pods and bool(re.search(ROOM_REASON, message))
 
 
 class SchedulerDisagrees(Diagnosis):

@@ -192,7 +192,7 @@ class NodesNotRead(NotReplayed):
             return None
         reasons = _recorded_reasons(evidence.pod)
         holders = tuple(_port_holders(evidence)) if PORT_CONFLICT_REASON in reasons else ()
-        return cls(reasons, Node.__name__ in evidence.snapshot.unreadable_kinds, holders)
+        return cls(reasons, evidence.snapshot.coverage.is_unreadable(Node.__name__), holders)
 
     def reason(self, evidence: Evidence) -> str:
         if known_reason := self.known_reason(evidence):
@@ -273,7 +273,7 @@ def shown_state(evidence: Evidence) -> ShownState | None:
     if not evidence.pod.pending:
         return None
     is_pasted_text = bool(
-        evidence.snapshot.unknown_fields
+        evidence.snapshot.coverage.has_excerpts
     )  # some fields of its objects are unknown
     finders = _STATE_FINDERS_FOR_TEXT if is_pasted_text else (replica_on_every_node,)
     for find_states in finders:

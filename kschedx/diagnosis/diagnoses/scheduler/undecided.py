@@ -75,7 +75,7 @@ class KindsNotRead(Diagnosis):
         kinds = sorted({cause.kind for cause in _causes_of_unread_objects(evidence)})
         if not kinds or evidence.attempt.best_nodes:
             return None  # nothing is missing, or the pod gets a node all the same
-        return cls(tuple(kinds), forbidden=not evidence.snapshot.unreadable_kinds.isdisjoint(kinds))
+        return cls(tuple(kinds), forbidden=evidence.snapshot.coverage.is_unreadable(*kinds))
 
     @classmethod
     def remarks(cls, evidence: Evidence) -> Iterator[Remark]:

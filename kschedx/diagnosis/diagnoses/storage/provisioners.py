@@ -254,7 +254,7 @@ def provisioning_failure(
     is_about_class = event.meaning in (Meaning.MISSING_CLASS, Meaning.NO_CLASS)
     # Without a class, no provisioner is involved. classes.py explains that if the classes were
     # read, and shown_claims.py if the input is pasted text, which has unknown fields.
-    if is_about_class and (snapshot.was_read(StorageClass) or snapshot.unknown_fields):
+    if is_about_class and (snapshot.was_read(StorageClass) or snapshot.coverage.has_excerpts):
         return None
     return event
 

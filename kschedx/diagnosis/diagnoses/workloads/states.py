@@ -71,7 +71,7 @@ def count_unseen_pods(evidence: Evidence) -> int:
     # A DaemonSet has currentNumberScheduled instead of replicas.
     counted: int = getattr(status, "replicas", 0) or getattr(status, "current_number_scheduled", 0)
     unseen = max(0, counted - subject.state.existing)
-    return unseen if evidence.snapshot.lacks_pods else 0
+    return unseen if evidence.snapshot.coverage.lacks_pods else 0
 
 
 def _is_past_deadline(pod: Pod, evidence: Evidence) -> bool:
@@ -514,7 +514,7 @@ class NoPendingPod(WorkloadDiagnosis):
         item = subject_of(evidence).item
         pods = subject_of(evidence).pods
         summary = progress.describe_object_state(item, pods, evidence.cluster)
-        if evidence.snapshot.lacks_pods:
+        if evidence.snapshot.coverage.lacks_pods:
             return "has no Pending pod in the input", summary
         if isinstance(item, PodDisruptionBudget):
             allowed = item.status.disruptions_allowed

@@ -178,7 +178,9 @@ def next_quota_refusals(
         # dump often leaves out. A `requested_amount` of 0 marks a missing request, which is not
         # about usage.
         can_verify = (
-            snapshot.complete and refusal.requested_amount and refusal.resource != POD_OBJECTS
+            snapshot.coverage.has_all(Pod.kind_name)
+            and refusal.requested_amount
+            and refusal.resource != POD_OBJECTS
         )
         if can_verify:
             charged = (PodView.of(pod, accounting) for pod in unfinished if pod.key not in overdue)

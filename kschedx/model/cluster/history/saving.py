@@ -15,6 +15,7 @@ from kschedx.model.cluster.history.growth import ScalingHistory
 from kschedx.model.cluster.history.limits import LIMITING_KINDS, last_change_of
 from kschedx.model.cluster.history.scaling_events import scaling_steps
 from kschedx.model.cluster.workloads.scaler_measures import scaler_status_of
+from kschedx.model.snapshot.coverage import Omission
 from kschedx.model.snapshot.kinds import WORKLOADS
 from kschedx.model.snapshot.snapshot import Snapshot, key_of
 
@@ -24,9 +25,9 @@ def with_history(saved: Snapshot, source: Snapshot) -> Snapshot:
 
     `source` is the cluster as it was read, and `saved` is the copy that will be written.
     """
-    return replace(
-        saved.with_objects(_objects_with_history(saved, source)), lacks_history=source.lacks_history
-    )
+    lacks_history = source.coverage.lacks(Omission.HISTORY)
+    coverage = saved.coverage.with_omission(Omission.HISTORY, applies=lacks_history)
+    return replace(saved.with_objects(_objects_with_history(saved, source)), coverage=coverage)
 
 
 def _objects_with_history(saved: Snapshot, source: Snapshot) -> Iterator[Object]:

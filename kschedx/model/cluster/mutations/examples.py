@@ -40,6 +40,7 @@ from kschedx.model.cluster.mutations.example import Example, example_workload_of
 from kschedx.model.cluster.mutations.mutation import POD_RULE_LISTS, Mutation, containers_of
 from kschedx.model.cluster.workloads.ownership import Owner, owner_of, pods_in_namespace
 from kschedx.model.ecosystem.injectors import INJECTOR_OF, Injector, is_unlisted_switch
+from kschedx.model.snapshot.coverage import Omission
 from kschedx.model.snapshot.snapshot import Snapshot
 
 Marks = frozenset[tuple[str, str]]
@@ -215,8 +216,8 @@ class Examples:
         """
         before = example.template.metadata
         after = pod.metadata
-        if (
-            self.snapshot.lacks_injector_annotations
+        if self.snapshot.coverage.lacks(
+            Omission.INJECTOR_ANNOTATIONS
         ):  # an older snapshot has not kept these annotations
             before = replace(before, annotations={})
             after = replace(after, annotations={})

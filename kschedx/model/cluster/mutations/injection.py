@@ -36,6 +36,7 @@ from kschedx.model.ecosystem.injectors import (
     SwitchPlace,
 )
 from kschedx.model.snapshot.admission.defaults import default_requests_to_limits
+from kschedx.model.snapshot.coverage import Omission
 from kschedx.model.snapshot.snapshot import Snapshot
 
 
@@ -128,7 +129,7 @@ def changed_injections(
             # The injector is on, but no example has its containers. Assume that the examples are
             # older than the switch, unless it was on before and may have no effect here.
             # An older snapshot lacks the switches, so it may hide one that turns the injector off.
-            lacks_switches = examples.snapshot.lacks_injector_annotations
+            lacks_switches = examples.snapshot.coverage.lacks(Omission.INJECTOR_ANNOTATIONS)
             may_be_ineffective = lacks_switches or not examples.may_be_installed(injector)
             if not (before.is_on and may_be_ineffective):
                 yield (
@@ -171,7 +172,7 @@ def _settings_of_example(
     """
     settings = _read_settings(injector, example.template, snapshot, example.pod.namespace)
     if (
-        snapshot.lacks_injector_annotations
+        snapshot.coverage.lacks(Omission.INJECTOR_ANNOTATIONS)
         and example.workload != workload
         and example.containers_injected_by(injector)
     ):

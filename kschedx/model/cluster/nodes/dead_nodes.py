@@ -93,7 +93,7 @@ class DeadNodes(Record):
             pods=tuple(pod.key for pod in started_pods),
             workloads=tuple(map(str, workloads)),
             # If the snapshot has only some pods, a Ready one may be among the others.
-            down=() if snapshot.lacks_pods else tuple(map(str, down)),
+            down=() if snapshot.coverage.lacks_pods else tuple(map(str, down)),
             harms_workload=bool(movable),
             terminating=tuple(dict.fromkeys(pod.key for pod in (*stateful_pods, *deleted_pods))),
             waiting=tuple(dict.fromkeys(str(top_workload(pod, snapshot)) for pod in stateful_pods)),

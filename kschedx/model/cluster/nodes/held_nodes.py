@@ -56,7 +56,7 @@ def held_nodes(snapshot: Snapshot) -> Iterator[HeldNode]:
     has only some of the cluster's pods.
     """
     cordoned = {name for name, node in snapshot.all(Node).items() if node.spec.unschedulable}
-    if not cordoned or snapshot.lacks_pods:
+    if not cordoned or snapshot.coverage.lacks_pods:
         return
     budgets = snapshot.all(PodDisruptionBudget)
     exhausted_budgets = BudgetIndex(

@@ -109,7 +109,7 @@ class RequiredObjects(Record, dict=True):
                 is_certain,
                 missing_object=missing,
                 is_object_unread=lack is _Lack.NOT_KNOWN,
-                is_object_unreadable=address in self.cluster.unreadable_configs,
+                is_object_unreadable=self.cluster.coverage.is_object_unreadable(address),
                 key_mismatch=self._compare_keys(missing.without_key) if lacks_only_key else None,
                 is_key_left_out=bool(
                     missing.key and written and lack in (_Lack.ABSENT, _Lack.DELETED)
@@ -204,11 +204,12 @@ class RequiredObjects(Record, dict=True):
                 return self._problem_after_write(wanted, written, is_gone=keeps_key is False)
 
         # The change leaves the object or key as it was. Did it exist before?
+        is_gone = is_shown_missing(wanted, self.source.namespace, self.cluster)
+        if wanted.may_be_replaced and is_gone:
+            return self._problem_in_input(wanted)  # an edit has probably left the reference alone
         if wanted.may_be_needless or self.cluster.is_invented:
             return None  # the pod may start without it, or there is no real cluster to look at
-        if self._is_in_use(wanted) and not is_shown_missing(
-            wanted, self.source.namespace, self.cluster
-        ):
+        if self._is_in_use(wanted) and not is_gone:
             return None
         return self._problem_in_input(wanted)
 
@@ -298,7 +299,7 @@ class RequiredObjects(Record, dict=True):
 
     @cached_property
     def _missing_before_change(self) -> set[RequiredObject]:
-        return _known_missing(self.stored, self.cluster.before_changes or self.cluster)
+        return known_missing(self.stored, self.cluster.before_changes or self.cluster)
 
     @cached_property
     def _required_by_ready_pods(self) -> set[RequiredObject]:
@@ -341,7 +342,7 @@ def _is_among(wanted: RequiredObject, missing: set[RequiredObject]) -> bool:
     return wanted in missing or wanted.without_key in missing
 
 
-def _known_missing(item: Object | None, cluster: Snapshot) -> set[RequiredObject]:
+def known_missing(item: Object | None, cluster: Snapshot) -> set[RequiredObject]:
     """Return the objects and keys that a stored workload requires, and that it lacks already."""
     if item is None:
         return set()
@@ -355,7 +356,7 @@ def _missing_in_dump(item: Object, cluster: Snapshot) -> set[RequiredObject]:
     """
     namespace = item.namespace
     # Without all pods, the input cannot show that none has started.
-    may_lack_pods = cluster.lacks_pods and not cluster.only_namespaces
+    may_lack_pods = cluster.coverage.may_lack_pods_anywhere
     if not cluster.untyped_objects or may_lack_pods or not cluster.was_read(Pod, namespace):
         return set()
     required = requirements_met_by_running(item, cluster)
@@ -443,7 +444,7 @@ def worst_lost_requirement(item: Object, cluster: Snapshot) -> StartObstacle | N
     obstacles = RequiredObjects(
         source=item, stored=item, cluster=cluster
     ).missing_object_obstacles()
-    missing = _known_missing(item, cluster.before_changes or cluster)
+    missing = known_missing(item, cluster.before_changes or cluster)
     losses = (
         obstacle
         for obstacle in obstacles

@@ -255,7 +255,7 @@ def node_readiness(name: str, snapshot: Snapshot) -> str:
     """Return the status of a node's Ready condition, "Gone" if it is deleted, or "" if unknown."""
     node = snapshot.get(Node, name)
     if node is None:
-        return "Gone" if snapshot.complete and snapshot.was_read(Node) else ""
+        return "Gone" if snapshot.coverage.has_all(Node.kind_name) else ""
     return node.readiness
 
 

@@ -28,7 +28,7 @@ def with_implied_replica_sets(snapshot: Snapshot) -> Snapshot:
         # `with_objects` clears this flag, but these ReplicaSets stand for stored objects.
         is_from_api_server=snapshot.is_from_api_server,
         # The ReplicaSets of older revisions are still unknown.
-        unreadable_kinds=snapshot.unreadable_kinds | {ReplicaSet.kind_name},
+        coverage=snapshot.coverage.with_unreadable([ReplicaSet.kind_name]),
     )
 
 

@@ -446,6 +446,11 @@ def replicas_of(item: Object) -> int:
     return 1 if isinstance(item, Pod) else 0
 
 
+def wants_pods(item: Object) -> bool:
+    """Return whether an object asks for any pod. A DaemonSet does, although it has no replicas."""
+    return replicas_of(item) > 0 or (isinstance(item, Workload) and item.one_per_node)
+
+
 def ordinal_of(pod: Pod) -> int | None:
     """Return the number at the end of a StatefulSet pod's name; None for other pods."""
     owner = pod.metadata.controller

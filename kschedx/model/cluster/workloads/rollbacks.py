@@ -31,6 +31,7 @@ from kschedx.model.snapshot.admission.unread_fields import (
 )
 from kschedx.model.snapshot.admission.unsaved_fields import digest_of_unsaved_fields
 from kschedx.model.snapshot.allow_list import apply_allow_list, apply_older_allow_list
+from kschedx.model.snapshot.coverage import Omission
 from kschedx.model.snapshot.kinds import ROLLED_OUT
 from kschedx.model.snapshot.snapshot import Snapshot, key_of
 
@@ -102,7 +103,11 @@ def has_saved_fields_of(workload: Rollable, revision: Revision, snapshot: Snapsh
         return False
     if workload.group_size != earlier.group_size:
         return False
-    trim = apply_older_allow_list if snapshot.lacks_injector_annotations else apply_allow_list
+    trim = (
+        apply_older_allow_list
+        if snapshot.coverage.lacks(Omission.INJECTOR_ANNOTATIONS)
+        else apply_allow_list
+    )
     quantity = to_nano if workload.compares_amounts else canonical_quantity
     return not any(
         changed_fields(_comparable(trim(old)), _comparable(trim(new)), quantity)

@@ -61,7 +61,7 @@ def use_of(pod: Pod, resource: str, snapshot: Snapshot, container: str = "") -> 
 
 def have_metrics_failed(snapshot: Snapshot) -> bool:
     """Return whether reading PodMetrics has failed, and no input file provides them instead."""
-    return PodMetrics.kind_name in snapshot.unreadable_kinds and not snapshot.all(PodMetrics)
+    return snapshot.coverage.is_unreadable(PodMetrics.kind_name) and not snapshot.all(PodMetrics)
 
 
 def running_replicas(pod: Pod, snapshot: Snapshot) -> list[Pod]:

@@ -226,7 +226,7 @@ def _summarize_claim(claim: PersistentVolumeClaim, users: int, snapshot: Snapsho
         return f"it {state}, and {format_count(users, 'pod')} {verb} it"
     if not claim.spec.volume_name and (class_name := storage_class_name(claim)):
         state += f" with StorageClass {class_name}"
-    if snapshot.lacks_pods:
+    if snapshot.coverage.lacks_pods:
         return f"it {state}, and no pod in the input uses it"
     return f"it {state}, and no pod uses it"
 

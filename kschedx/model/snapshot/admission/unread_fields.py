@@ -24,6 +24,7 @@ from kschedx.model.api.release import Release
 from kschedx.model.api.saved_facts import RequiredObject, StartSettings
 from kschedx.model.api.schema import read_generated_table
 from kschedx.model.api.workloads.job import CronJob
+from kschedx.model.api.workloads.replicaset import ReplicationController
 from kschedx.model.api.workloads.revision import Revision
 from kschedx.model.api.workloads.workload import PodOwner, Workload
 from kschedx.model.snapshot.admission.pod_security import (
@@ -226,7 +227,8 @@ def with_unread_fields_saved(saved: Snapshot, source: Snapshot) -> Snapshot:
     from kschedx.model.snapshot.admission.references import references_to_save
 
     changed: list[Object] = []
-    for kind in KINDS_WITH_FULL_TEMPLATE:
+    kinds: tuple[type[Object], ...] = (*KINDS_WITH_FULL_TEMPLATE, ReplicationController)
+    for kind in kinds:
         for key, item in source.all(kind).items():
             stored = saved.all(kind)[key]
             if not (isinstance(item, Revision) and item.metadata.controller):

@@ -23,6 +23,7 @@ from kschedx.model.api.workloads.workload import RESTARTED_AT, Workload
 from kschedx.model.snapshot.admission.defaults import apply_defaults
 from kschedx.model.snapshot.admission.stored_template import changed_fields, normalize_spec
 from kschedx.model.snapshot.allow_list import apply_allow_list, apply_older_allow_list
+from kschedx.model.snapshot.coverage import Omission
 from kschedx.model.snapshot.snapshot import Snapshot
 
 _SAVED_LATER: Final = frozenset(
@@ -80,8 +81,8 @@ def update_of_saved(
     """
 
     def saved_specs(old: Object, new: Object) -> tuple[Value, Value]:
-        if (
-            cluster.lacks_injector_annotations
+        if cluster.coverage.lacks(
+            Omission.INJECTOR_ANNOTATIONS
         ):  # The file is from an older kschedx, which saved less.
             old = apply_older_allow_list(old)
             new = apply_older_allow_list(new)

@@ -26,7 +26,13 @@ from kschedx.model.snapshot.admission.field_owners import (
 )
 from kschedx.model.snapshot.kinds import APPLIED_WORKLOADS, BY_TYPE
 from kschedx.model.snapshot.snapshot import Snapshot
-from kschedx.replay.apiserver.objects.documents import metadata_of, typed_with_defaults
+from kschedx.replay.apiserver.objects.documents import (
+    add_start_settings,
+    containers_in,
+    metadata_of,
+    pod_spec_in,
+    typed_with_defaults,
+)
 from kschedx.replay.apiserver.objects.named import RequestedObject
 from kschedx.replay.apiserver.objects.version import NO_VERSION, Knowledge, Version
 
@@ -179,3 +185,17 @@ class KnownObjects:
         if tool is KUBECTL or (tool is None and is_client_side):
             return last_applied_manifest(metadata_of(known.document))
         return None
+
+
+def filled_in(known: Version) -> Version:
+    """Return `known` with a copy of its document, which has all that kubectl is known to print."""
+    item = known.typed_object
+    assert item is not None
+    document = copy.deepcopy(known.document)
+    if hasattr(item, "spec") and not isinstance(document.get("spec"), dict):
+        document["spec"] = {}
+    for container in containers_in(document):
+        container.setdefault("resources", {})  # a server always writes it
+    if known.known_fields is Knowledge.SNAPSHOT_ONLY:
+        add_start_settings(pod_spec_in(document) or {}, item)
+    return replace(known, document=document)

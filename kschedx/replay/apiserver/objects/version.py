@@ -2,7 +2,7 @@
 
 A dump of the cluster has all fields of an object, but a snapshot file has only those that affect
 scheduling. Whether a manifest changes a field, and whether the API server refuses that, can only be
-said for the fields that are known.
+said for the fields that are known. If the input lacks the object, it is absent or unknown.
 """
 
 from enum import Enum, auto
@@ -11,6 +11,7 @@ from typing import Final
 from kschedx.base.record import Record, field
 from kschedx.model.api.meta import Object
 from kschedx.model.api.schema import Value
+from kschedx.model.snapshot.coverage import Unknown
 
 
 class Knowledge(Enum):
@@ -33,6 +34,18 @@ class Version(Record):
     document: Value = field(default_factory=dict)
     """The object as plain JSON values; empty if it is absent or not known."""
     known_fields: Knowledge = Knowledge.NOTHING
+    unknown: Unknown | None = None
+    """Why the object may exist although the input shows nothing of it; else None."""
+
+    @property
+    def is_stored(self) -> bool:
+        """Whether the input shows the object, in either form."""
+        return self.typed_object is not None or bool(self.document)
+
+    @property
+    def is_absent(self) -> bool:
+        """Whether the object is known not to exist."""
+        return not self.is_stored and self.unknown is None
 
     def __repr__(self) -> str:
         """Show no value, which may be secret."""
@@ -40,4 +53,4 @@ class Version(Record):
 
 
 NO_VERSION: Final = Version()
-"""The version of an object that does not exist, or of which the input shows nothing."""
+"""The version of an object that does not exist. One that may exist has a reason in `unknown`."""

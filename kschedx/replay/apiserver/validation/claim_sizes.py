@@ -18,6 +18,7 @@ from kschedx.model.cluster.admission.quotas import claim_use, quota_exceeded
 from kschedx.model.cluster.storage.claims import storage_bytes, storage_class_name, storage_nano
 from kschedx.model.cluster.wording.printed_commands import compact_json
 from kschedx.model.snapshot.admission.admit import Admission
+from kschedx.model.snapshot.coverage import Omission
 from kschedx.replay.apiserver.objects.version import Knowledge
 
 SIZE_FIELD: Final = "spec.resources.requests.storage"
@@ -151,7 +152,9 @@ def _refused_expansion(
 ) -> Iterator[InvalidField]:
     """Yield a refusal unless the class allows expansion. `sizes` is like "from 1Gi to 2Gi"."""
     # An older snapshot file does not have allowVolumeExpansion, even if the cluster sets it.
-    if storage_class.allow_volume_expansion is None and admission.snapshot.may_lack_fields:
+    if storage_class.allow_volume_expansion is None and admission.snapshot.coverage.lacks(
+        Omission.UNSAVED_FIELDS
+    ):
         why = f"can grow {sizes} only if its StorageClass allows expansion, which is not known"
         yield InvalidField(SIZE_FIELD, why, is_certain=False)
     elif not storage_class.allow_volume_expansion:

@@ -25,6 +25,7 @@ from kschedx.model.api.storage import (
 )
 from kschedx.model.api.validation import InvalidField, RefusalAdvice, show_field_value
 from kschedx.model.snapshot.admission.admit import Admission
+from kschedx.model.snapshot.coverage import Omission
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.apiserver.objects.version import Knowledge
 from kschedx.replay.apiserver.proposal import Proposal
@@ -70,7 +71,11 @@ def refused_in_claim(
     yield from _refused_in_spec(change, Admission(cluster, release))
     yield from _refused_class_annotation(old, new)
     # In an old snapshot file, it may be unknown which fields the last apply has set.
-    if old is not None and cluster.may_lack_fields and not proposal.knows_field_owners:
+    if (
+        old is not None
+        and cluster.coverage.lacks(Omission.UNSAVED_FIELDS)
+        and not proposal.knows_field_owners
+    ):
         yield from _doubt_about_omitted_field(old, specs[-1])
 
 

@@ -260,7 +260,8 @@ def _rule_violations(proposal: Proposal, release: Release) -> Iterator[RuleViola
 
     reported_paths = set()
     for violation in violations:
-        if violation.is_missing_field and not proposal.has_all_fields:
+        is_edit_of_saved = violation.misses_saved_field and proposal.manifest is None
+        if violation.is_missing_field and not (proposal.has_all_fields or is_edit_of_saved):
             continue
         if proposal.may_replace_variables and is_placeholder(violation.judged_value):
             continue

@@ -94,7 +94,9 @@ def _mounts_without_volume(
             if intended_name := likely_intended_name(name, valid_names):
                 why += f", such as {intended_name}"
             path = *spec_path, *container_path, "volumeMounts", index, "name"
-            yield RuleViolation(path, why, (name, valid_names), is_missing_field=True)
+            yield RuleViolation(
+                path, why, (name, valid_names), is_missing_field=True, misses_saved_field=True
+            )
 
 
 def check_mount_propagation(container: Value) -> Iterator[RuleViolation]:

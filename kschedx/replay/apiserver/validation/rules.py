@@ -34,6 +34,8 @@ class RuleViolation(Record):
     """Whether the object means the same without the value."""
     lacks_value: bool = False
     """Whether the rule asks for a value, and the field is empty or missing."""
+    misses_saved_field: bool = False
+    """Whether a snapshot file has the missing field, so that an edit of it proves the absence."""
 
 
 class ValidationRule(Record, kw_only=True):

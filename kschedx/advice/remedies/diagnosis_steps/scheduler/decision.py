@@ -218,7 +218,7 @@ def _check_scheduler_step(evidence: Evidence) -> ManualStep:
 def kinds_not_read_steps(diagnosis: KindsNotRead, evidence: Evidence) -> Iterator[ManualStep]:
     """Yield how to give kschedx the kinds of objects, such as claims, that it has not read."""
     names = join_few_names(diagnosis.kinds)
-    if not evidence.snapshot.failed_reads.keys().isdisjoint(diagnosis.kinds):
+    if evidence.snapshot.coverage.failure_of(*diagnosis.kinds):
         yield ManualStep(
             f"Ask again later, since the server failed to list {names} objects",
             expected_result="kschedx can check the pod",

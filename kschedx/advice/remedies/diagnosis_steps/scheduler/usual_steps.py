@@ -115,7 +115,7 @@ def steps_for_self_block(evidence: Evidence) -> Iterator[ManualStep]:
 
 def with_who_adds_nodes(step: ManualStep, snapshot: Snapshot) -> ManualStep:
     """Return a step that names new nodes as one way, with whom the user must ask for them."""
-    if not (snapshot.lacks_rest_of_cluster or Node.kind_name in snapshot.unreadable_kinds):
+    if not (snapshot.lacks_rest_of_cluster or snapshot.coverage.is_unreadable(Node.kind_name)):
         return step
     ask = Row(Label.ASK, "an administrator of the cluster, to add a node")
     return replace(step, notes=(*step.notes, ask))
@@ -213,7 +213,7 @@ def _shows_only_namespace(evidence: Evidence) -> bool:
     """Return whether the input is a namespace with its workloads, which gets no placeholder."""
     snapshot = evidence.snapshot
     has_workload = evidence.template_owner or job_of_pod(evidence.pod, snapshot)
-    is_dump = evidence.cluster.lacks_nodes and has_workload and not snapshot.unknown_fields
+    is_dump = evidence.cluster.lacks_nodes and has_workload and not snapshot.coverage.has_excerpts
     return snapshot.lacks_rest_of_cluster or bool(is_dump)
 
 
@@ -225,7 +225,9 @@ def _check_command(arguments: list[str], evidence: Evidence) -> CommandLine:
     snapshot = evidence.snapshot
     pod = evidence.pod
     kind = find_kind(arguments[1] if len(arguments) > 1 else "")
-    has_nodes = snapshot.all(Node) and unknown.TAINTS not in snapshot.unknown_fields_in(Node)
+    has_nodes = snapshot.all(Node) and unknown.TAINTS not in snapshot.coverage.unknown_fields_in(
+        Node
+    )
     if kind is None or (kind.type is Node and has_nodes):
         return NO_COMMAND
     # If the input does not name the pod, its namespace "default" is only a guess.
@@ -241,7 +243,7 @@ def save_objects_step(snapshot: Snapshot, resources: str = "nodes,pods") -> Manu
     The command also lists each built-in kind of which the input has an incomplete object.
     """
     requested = resources.split(",")
-    incomplete_types = {object_type for object_type, _ in snapshot.unknown_fields}
+    incomplete_types = {object_type for object_type, _ in snapshot.coverage.excerpts}
     to_save = list(requested)
     for kind in ALL:
         if kind.type_if_loaded in incomplete_types and not kind.is_custom:

@@ -245,7 +245,7 @@ def no_pending_pod_steps(diagnosis: NoPendingPod, evidence: Evidence) -> Iterato
     if (
         node
         and isinstance(item, Node | PodDisruptionBudget)
-        and not evidence.snapshot.unknown_fields
+        and not evidence.snapshot.coverage.has_excerpts
     ):
         command = kschedx("simulate-drain", node, options=["--ignore-daemonsets"])
         yield reading_step(f"See what a drain of {node} would do", command)

@@ -13,6 +13,7 @@ from kschedx.base.record import replace
 from kschedx.base.words import format_count, inflect, join_names
 from kschedx.model.api.core import Namespace
 from kschedx.model.api.karpenter import NodePool
+from kschedx.model.api.meta import Object
 from kschedx.model.api.node import Node
 from kschedx.model.api.optional import RESOURCE_CLAIM
 from kschedx.model.api.pod import Pod
@@ -20,8 +21,8 @@ from kschedx.model.api.workloads.daemonset import DaemonSet
 from kschedx.model.api.workloads.replicaset import ReplicaSet
 from kschedx.model.api.workloads.statefulset import StatefulSet
 from kschedx.model.ecosystem.karpenter import NODE_POOL
-from kschedx.model.snapshot.kinds import DEVICE_KINDS, SAVED, kind_of
-from kschedx.model.snapshot.snapshot import Snapshot
+from kschedx.model.snapshot.kinds import DEVICE_KINDS, SAVED, WORKLOADS
+from kschedx.model.snapshot.snapshot import Snapshot, kind_of_owner
 from kschedx.model.snapshot.unknown_fields import SOME_NODE
 
 _KUBE_SYSTEM: Final = "kube-system"
@@ -32,7 +33,7 @@ _EMPTY_NAMESPACES: Final = frozenset(("kube-node-lease", "kube-public"))
 def describe_missing_nodes(snapshot: Snapshot) -> str:
     """Return a note if pods are bound to nodes that are missing from the snapshot, else ""."""
     nodes = snapshot.all(Node)
-    if snapshot.complete or not nodes:
+    if snapshot.coverage.complete or not nodes:
         return ""
     # "" is the node of an unbound pod, and SOME_NODE one whose name the input does not show.
     known = {"", SOME_NODE, *nodes}
@@ -78,9 +79,7 @@ def mark_devices_unread(snapshot: Snapshot) -> Snapshot:
     )
     if not claims_must_exist:
         return snapshot
-    return replace(
-        snapshot, unreadable_kinds=snapshot.unreadable_kinds | {kind.name for kind in DEVICE_KINDS}
-    )
+    return snapshot.with_unreadable(*(kind.name for kind in DEVICE_KINDS))
 
 
 def mark_owners_unread(snapshot: Snapshot) -> Snapshot:
@@ -89,17 +88,15 @@ def mark_owners_unread(snapshot: Snapshot) -> Snapshot:
     With `--complete`, a file from kubectl would otherwise prove that no CloneSet exists, although
     it has the running pods of one.
     """
-    if not snapshot.complete:
+    if not snapshot.coverage.complete:
         return snapshot
-    owned = (*snapshot.all(Pod).values(), *snapshot.all(ReplicaSet).values())
-    owners = {
-        (owner.api_version, owner.kind)
-        for item in owned
-        if (owner := item.metadata.controller) and not item.metadata.deletion_timestamp
-    }
-    owner_kinds = filter(None, (kind_of(*owner) for owner in owners))
-    missing = {kind.name for kind in owner_kinds if not snapshot.all(kind.type)}
-    return replace(snapshot, unrequested_kinds=snapshot.unrequested_kinds | missing)
+    owned_kinds: tuple[type[Object], ...] = (Pod, *WORKLOADS)
+    owned = (item for kind in owned_kinds for item in snapshot.all(kind).values())
+    owners = {item.metadata.controller for item in owned if not item.metadata.deletion_timestamp}
+    owner_kinds = {kind_of_owner(owner) for owner in owners if owner is not None}
+    missing = {kind.name for kind in owner_kinds if kind and not snapshot.all(kind.type)}
+    unrequested = snapshot.coverage.unrequested_kinds | missing
+    return replace(snapshot, coverage=replace(snapshot.coverage, unrequested_kinds=unrequested))
 
 
 def as_dump_of_namespaces(snapshot: Snapshot) -> Snapshot:
@@ -112,22 +109,23 @@ def as_dump_of_namespaces(snapshot: Snapshot) -> Snapshot:
     has_bound_pods = any(pod.spec.node_name for pod in snapshot.all(Pod).values())
     if (
         snapshot.all(Node)
-        or snapshot.only_namespaces
-        or Node.kind_name in snapshot.unreadable_kinds
+        or snapshot.coverage.only_namespaces
+        or Node.kind_name in snapshot.coverage.unreadable_kinds
     ):
         return snapshot
-    if snapshot.complete and (snapshot.taken_at or not has_bound_pods):
+    if snapshot.coverage.complete and (snapshot.taken_at or not has_bound_pods):
         return snapshot
     namespaced = {kind.name for kind in SAVED if kind.namespaced}
-    read_in = (snapshot.namespaces_read or {}).items()
-    namespaces = {name for kind, names in read_in if kind.kind_name in namespaced for name in names}
-    unknown = {kind.name for kind in SAVED if not (snapshot.complete and kind.namespaced)}
-    return replace(
-        snapshot,
+    read_in = (snapshot.coverage.namespaces_read or {}).items()
+    namespaces = {name for kind, names in read_in if kind in namespaced for name in names}
+    unknown = {kind.name for kind in SAVED if not (snapshot.coverage.complete and kind.namespaced)}
+    coverage = replace(
+        snapshot.coverage,
         complete=False,
         only_namespaces=tuple(sorted(namespaces - {""})),
-        unrequested_kinds=snapshot.unrequested_kinds | unknown,
+        unrequested_kinds=snapshot.coverage.unrequested_kinds | unknown,
     )
+    return replace(snapshot, coverage=coverage)
 
 
 def describe_missing_pods(snapshot: Snapshot, listed_in: Collection[str]) -> str:
@@ -136,7 +134,7 @@ def describe_missing_pods(snapshot: Snapshot, listed_in: Collection[str]) -> str
     `listed_in` names the namespaces for which a support bundle has a list of pods, even an empty
     one. It is empty if the input is not a bundle.
     """
-    if snapshot.complete or snapshot.only_namespaces or not snapshot.all(Node):
+    if snapshot.coverage.complete or snapshot.coverage.only_namespaces or not snapshot.all(Node):
         return ""
     missing = sorted(set(snapshot.all(Namespace)) - {*listed_in, *_EMPTY_NAMESPACES})
     if listed_in and missing:
@@ -144,7 +142,7 @@ def describe_missing_pods(snapshot: Snapshot, listed_in: Collection[str]) -> str
             f"the pods of {format_count(len(missing), 'namespace')} ({join_names(missing)}) "
             "were not read: nodes with such pods have less room than shown"
         )
-    namespaces = listed_in or (snapshot.namespaces_read or {}).get(Pod, ())
+    namespaces = listed_in or (snapshot.coverage.namespaces_read or {}).get(Pod.kind_name, ())
     if not namespaces:
         return ""
     # A bundle of all namespaces would have lists even for those that have no pods.
