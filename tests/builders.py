@@ -17,6 +17,7 @@ from kschedx.model.cluster.scheduling.accounting import Accounting
 from kschedx.model.cluster.views.cluster_view import ClusterView
 from kschedx.model.cluster.views.node_view import NodeView
 from kschedx.model.cluster.views.pod_view import PodView
+from kschedx.model.snapshot.coverage import InputCoverage
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.engine.causes.cause import Cause
 from kschedx.replay.engine.plugin import FilterPlugin, ScorePlugin
@@ -107,7 +108,7 @@ def budget(
 
 def snapshot(*objects: Object, complete: bool = True) -> Snapshot:
     """All that the cluster holds."""
-    return replace(Snapshot(complete=complete).with_objects(objects), namespaces_read=None)
+    return replace(Snapshot().with_objects(objects), coverage=InputCoverage(complete=complete))
 
 
 def cluster(*objects: Object, accounting: Accounting | None = None) -> ClusterView:
@@ -159,3 +160,8 @@ def replay(held: Snapshot, release: Release = RELEASE) -> Replay:
 def control_plane(scheduler: KubeScheduler) -> ControlPlane:
     """The scheduler beside an API server of the same release."""
     return ControlPlane(scheduler, scheduler.release)
+
+
+def with_coverage(held: Snapshot, **fields: Any) -> Snapshot:
+    """Return the snapshot as if its reader had recorded these limits of the input."""
+    return replace(held, coverage=replace(held.coverage, **fields))

@@ -21,6 +21,11 @@ from tests.laws import ALL_EXAMPLES
 from tests.output.render.schemas import checked
 from tests.sample import items_of_part, question_of
 
+SHARED_ANSWERS = (
+    *("answer_to", "answer_in_terminal", "read_once"),
+    *("CORPUS", "for_all_changes", "output_for", "report_for", "shared_card"),
+)
+"""The names by which a module gets answers that other modules share."""
 UNEXPECTED_SECONDS = 5
 """A test of `make test` that takes longer has not been measured since it became slow."""
 
@@ -130,7 +135,7 @@ def _one_process_for_all_commands() -> Iterator[None]:
 
 def _question_of(item: pytest.Item) -> tuple[bool, bool, str]:
     """Return whether a test shares answers, whether it has no one question, and its question."""
-    if vars(item.module).keys().isdisjoint(("answer_to", "answer_in_terminal", "read_once")):
+    if vars(item.module).keys().isdisjoint(SHARED_ANSWERS):
         return False, True, ""
     question = question_of(item)
     return True, not question, question

@@ -111,3 +111,10 @@ def _lines_by_label(text: str) -> dict[str, list[str]]:
 
 def _joined(lines: dict[str, list[str]]) -> dict[str, str]:
     return {label: flat(" ".join(each)) for label, each in lines.items()}
+
+
+def head_and_fixes(screen):
+    """Return the text above the fixes, and that of each fix, each on one line."""
+    head, _, rest = screen.partition("\nWhat to do")
+    fixes = re.split(r"(?m)^  \d\. ", rest.partition("\nRead from")[0])[1:]
+    return " ".join(head.split()), [" ".join(fix.split()) for fix in fixes]

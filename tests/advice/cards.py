@@ -15,7 +15,7 @@ from unittest import mock
 
 import pytest
 
-from tests.grid.cells import cell_named
+from tests.grid.cells import cell_named, output_for
 from tests.questions import ask
 
 in_why_and_try = pytest.mark.parametrize("command", ["why", "try"])
@@ -137,11 +137,15 @@ def applied(items, *objects, command="try"):
 
 
 def of_cell(command, name):
-    """Return the card of `why` or `try` for a cell of the grid."""
+    """Return the card of `why` or `try` for a cell of the grid, asked anew."""
     cell = cell_named(name)
     answer = cell.asked_why if command == "why" else cell.tried
-    with TemporaryDirectory() as folder:
-        return Card.of(answer(Path(folder), "-o", "json"))
+    return Card.of(answer("-o", "json"))
+
+
+def shared_card(command, name):
+    """Like `of_cell`, for a test that patches nothing."""
+    return Card.of(output_for(command, name))
 
 
 def manifest_of(item):

@@ -28,6 +28,15 @@ def script_of(fix):
     return "\n".join(lines) if is_whole and is_promised and not needs_other_fix else ""
 
 
+def script_to_try(fix):
+    """Return the commands of a fix that stands alone and needs only kubectl; else ""."""
+    script = script_of(fix)
+    programs = set(re.findall(r"(?m)^([a-z][\w-]*) ", script))
+    has_placeholder = re.search(r"\b([A-Z]+_[A-Z_]+|SIZE|VALUE)\b", script)
+    is_kubectl = "kubectl" in programs and programs <= {"kubectl", "printf", "sleep"}
+    return script if is_kubectl and not has_placeholder else ""
+
+
 def by_workload(effects):
     return {"/".join(each["workload"].values()): each for each in effects}
 

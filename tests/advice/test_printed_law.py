@@ -5,7 +5,6 @@ the numbers of Ready pods for the recorded cases, also for the fixes of drains.
 """
 
 import json
-import re
 from unittest import mock
 
 import pytest
@@ -19,8 +18,9 @@ from tests.advice.promises import (
     broken_promises,
     cluster_options,
     script_of,
+    script_to_try,
 )
-from tests.grid.cells import CELLS, cell_named
+from tests.grid.cells import CELLS, cell_named, output_for
 from tests.harms import fixes_of
 from tests.questions import QUESTIONS, answer_to, ask, shared_reading
 
@@ -39,15 +39,6 @@ def card_of(output):
 def is_untested_edit(fix):
     kinds = {step["target"]["kind"] for step in fix["steps"] if step["target"] and step["patch"]}
     return bool(kinds & MODELLED_KINDS) and not fix["replayed"]
-
-
-def script_to_try(fix):
-    """Return the commands of a fix that stands alone and needs only kubectl; else ""."""
-    script = script_of(fix)
-    programs = set(re.findall(r"(?m)^([a-z][\w-]*) ", script))
-    has_placeholder = re.search(r"\b([A-Z]+_[A-Z_]+|SIZE|VALUE)\b", script)
-    is_kubectl = "kubectl" in programs and programs <= {"kubectl", "printf", "sleep"}
-    return script if is_kubectl and not has_placeholder else ""
 
 
 def shortcomings(fix, try_script):
@@ -98,13 +89,13 @@ def test_fixes_of_a_case_are_true_as_printed(name):
 
 @pytest.mark.law
 @pytest.mark.parametrize("name", HAPPENED)
-def test_fixes_in_the_grid_are_true_as_printed(name, tmp_path):
+def test_fixes_in_the_grid_are_true_as_printed(name):
     cell = cell_named(name)
 
     def try_script(script):
         return answer_of(cell.after["items"], "try", "--no-fixes", "-o", "json", script)
 
-    assert all_shortcomings(card_of(cell.asked_why(tmp_path, "-o", "json")), try_script) == {}
+    assert all_shortcomings(card_of(output_for("why", name)), try_script) == {}
 
 
 def with_other_command(patch):
@@ -148,9 +139,9 @@ def test_harm_is_that_of_the_command():
         ("lower-quota.surging-daemonset", "raise-quota"),
     ],
 )
-def test_try_lets_a_controller_retry_its_refused_pods(name, codes, tmp_path):
+def test_try_lets_a_controller_retry_its_refused_pods(name, codes):
     cell = cell_named(name)
-    card = card_of(cell.asked_why(tmp_path, "-o", "json"))
+    card = card_of(output_for("why", name))
     (fix,) = (fix for fix in card if fix["steps"][0]["code"] == codes)
 
     report = json.loads(output_of(cell.after["items"], "try", "-o", "json", script_of(fix)))

@@ -6,9 +6,10 @@ import re
 
 import pytest
 
-from tests.advice.cards import Card, of_cell
+from tests.advice.cards import Card, shared_card
 from tests.advice.order_cases import CLASS, EKS, after_deadlock
-from tests.grid.cells import CELLS, NO_ROOM_ANYWAY, cell_named
+from tests.grid.cells import CELLS, cell_named
+from tests.grid.faults import NO_ROOM_ANYWAY
 from tests.questions import QUESTIONS, answer_to, ask, ask_about
 from tests.replay.simulate.clusters import budget, deployment, node
 
@@ -95,7 +96,7 @@ ALIKE = [name for name in RELEASES if name not in (*MISSPELT_KEYS, SHARED_CLAIM)
 
 @pytest.mark.parametrize("name", ALIKE)
 def test_release_gets_the_same_remedies_before_and_after(name):
-    assert differences(of_cell("why", name), of_cell("try", name)) == []
+    assert differences(shared_card("why", name), shared_card("try", name)) == []
 
 
 @pytest.mark.parametrize("name", MISSPELT_KEYS)
@@ -108,7 +109,9 @@ def test_misspelt_key_is_corrected_only_where_the_right_one_is_known(name):
     assert "db_password" in cell.manifest
     assert "db_password" not in json.dumps(cell.after)
 
-    assert differences(of_cell("why", name), of_cell("try", name)) == ["only before: correct-value"]
+    assert differences(shared_card("why", name), shared_card("try", name)) == [
+        "only before: correct-value"
+    ]
 
 
 def test_claim_that_cannot_serve_all_its_users_is_offered_only_once_they_are_down():
@@ -117,7 +120,7 @@ def test_claim_that_cannot_serve_all_its_users_is_offered_only_once_they_are_dow
     Afterwards, all three are down, and the claim may bring back the one that was asked about.
     Beforehand, all three run, and the release would take some of them down despite the claim.
     """
-    happened, foreseen = of_cell("why", SHARED_CLAIM), of_cell("try", SHARED_CLAIM)
+    happened, foreseen = shared_card("why", SHARED_CLAIM), shared_card("try", SHARED_CLAIM)
 
     assert differences(happened, foreseen) == ["only after: create-missing"]
     assert "depends on timing" in happened.fix("provide-claim").text

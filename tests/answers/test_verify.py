@@ -17,9 +17,10 @@ from kschedx.model.api.pod import MIRROR_POD_ANNOTATION, Pod
 from kschedx.model.api.release import parse_release
 from kschedx.model.cluster.scheduling.accounting import Accounting
 from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.snapshot.coverage import Omission
 from kschedx.output.reports.verify import VerifyReport
 from kschedx.replay.schedulers.kube.cycle import KubeScheduler
-from tests.builders import node, pod, snapshot
+from tests.builders import node, pod, snapshot, with_coverage
 from tests.builders import setup as setup_of
 from tests.judges.kube_scheduler.generate.cases import cases
 from tests.judges.kube_scheduler.generate.families import FAMILIES
@@ -197,6 +198,6 @@ def test_taking_a_pod_off_its_node_equals_a_cluster_without_it(family: str) -> N
 
 
 def test_difference_is_not_counted_if_the_pods_of_other_namespaces_are_missing() -> None:
-    some = replace(snapshot(node(), pod(status=said(FULL))), lacks_pods=True)
+    some = with_coverage(snapshot(node(), pod(status=said(FULL))), omissions={Omission.SOME_PODS})
 
     assert verify(some, setup_of(RELEASE)).pending == {AgreementStatus.NOT_COMPARABLE: 1}

@@ -72,10 +72,10 @@ def test_old_ready_pods_do_not_vouch_for_what_a_whole_list_lacks(tmp_path: Path)
     assert MISSING in text
 
 
-def test_snapshot_file_does_not_show_that_an_object_is_missing(tmp_path: Path) -> None:
+def test_snapshot_file_shows_what_its_dump_shows_to_be_missing(tmp_path: Path) -> None:
     saved = str(tmp_path / "saved.json")
     ask_about(tmp_path, [*STUCK, *LISTED], "snapshot", saved)
-    assert text_of(ask("try", "-f", saved, CORRECT_ACCOUNT)).startswith("OK:")
+    assert not text_of(ask("try", "-f", saved, CORRECT_ACCOUNT)).startswith("OK:")
 
 
 def test_rollback_does_not_need_what_only_the_stuck_revision_needs(tmp_path: Path) -> None:

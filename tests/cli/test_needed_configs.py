@@ -445,7 +445,8 @@ def test_the_details_say_what_a_snapshot_does_not_show(serve, tmp_path, name):
     )
     for file, config_maps in ("gone.json", [ROOT_CA]), ("there.json", [ROOT_CA, MODE]):
         (tmp_path / file).write_text(json.dumps({"kind": "List", "items": items + config_maps}))
-    ask("snapshot", "saved.json", "-f", "gone.json", "--complete")
+    (tmp_path / "silent.json").write_text(json.dumps({"kind": "List", "items": items}))
+    ask("snapshot", "saved.json", "-f", "silent.json", "--complete")
     command, *words = NEW_PODS[name]
 
     def is_said(*options):
@@ -534,3 +535,35 @@ def test_a_blocked_drain_names_the_secret(serve, words):
     assert f"is on n2, but cannot start: {GONE}" in screen
     assert "Unsure" not in screen
     assert WAIT in screen
+
+
+@pytest.mark.parametrize("name", ["a restart", "a rollout", "a drain", "a failure", "check"])
+def test_a_snapshot_knows_what_its_cluster_has_lost(serve, tmp_path, name):
+    (tmp_path / "new.yaml").write_text(yaml.safe_dump(*needing([web()], "db")))
+    serve(cluster("db"))
+    command, *words = NEW_PODS[name]
+    assert ask("snapshot", "saved.json").code == 0
+
+    live, saved = ask(command, *words), ask(command, "-f", "saved.json", *words)
+
+    assert GONE in flat(saved.out)
+    assert saved.code == live.code
+
+
+def test_a_redacted_snapshot_doubts_the_namespace_that_has_lost_an_object(serve, tmp_path):
+    serve(cluster("db"))
+    assert ask("snapshot", "saved.json", "--redact").code == 0
+
+    for question in ("simulate-upgrade", "check"):
+        report = json.loads(ask(question, "--all", "-f", "saved.json", "-o", "json").out)
+        assert report["assessment"]["verdict"] == "not-checked"
+    assert "/db" not in (tmp_path / "saved.json").read_text()
+
+
+def test_a_snapshot_names_the_objects_that_its_user_could_not_read(serve):
+    serve(cluster("db"), lambda request: (403, {}))
+    assert ask("snapshot", "saved.json").code == 0
+
+    screen = flat(ask("try", "-f", "saved.json", RESTART).out)
+
+    assert "Secret default/db, which you may not read, still exists" in screen

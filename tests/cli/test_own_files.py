@@ -11,7 +11,7 @@ from kschedx.cli.arguments.options import AutoscalerOptions, Display, Sources
 from kschedx.cli.sources.rereading import Rereader
 from tests.changes.detection.manifests import saved
 from tests.questions import ask
-from tests.unread.changes import CHANGES
+from tests.recorded.written_changes import CHANGES
 
 SNAPSHOT = ("snapshot", "-f", "example:shop")
 BASELINE = ("check", "new.json", "--no-cluster", "--write-baseline")

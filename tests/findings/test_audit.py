@@ -137,7 +137,8 @@ def test_a_fix_says_for_which_of_several_autoscalers_it_is_tested(tmp_path):
 
 def test_a_sound_cluster_is_ok(tmp_path):
     answer = audit(cluster_file(tmp_path, faults.sound_objects()), "--fail-on", "risk")
-    assert answer.out.startswith(f"OK: no problems in {faults.SOUND_COUNT} workloads")
+    assert answer.out.startswith(f"OK: no problems in {faults.SOUND_COUNT - 1} workloads")
+    assert "Deployment sound/off wants no pods, and is not counted" in " ".join(answer.out.split())
     assert "may still block a drain" in answer.out
     assert answer.code == 0
 
@@ -301,3 +302,38 @@ def test_the_fix_for_a_suspended_cron_job_is_tested_with_its_next_pod(tmp_path, 
         screen = " ".join(ask("why", "cronjob/job", "-n", "sound", "-f", file).out.split())
         assert "1. Resume CronJob job" in screen
         assert result in screen
+
+
+def test_a_dump_of_namespaces_names_what_it_lacks(tmp_path):
+    items = list(running([faults.workload("shop"), faults.workload("blog")]))
+    (file := tmp_path / "all.json").write_text(json.dumps({"kind": "List", "items": items}))
+
+    answer = audit(str(file), "--fail-on", "risk")
+
+    assert answer.code == 1
+    assert "PodDisruptionBudget" in answer.out
+
+
+def test_a_file_that_does_not_show_a_required_secret_is_not_checked(tmp_path):
+    needing = faults.workload("sound")
+    needing["spec"]["template"]["spec"]["containers"][0]["envFrom"] = [
+        {"secretRef": {"name": "db"}}
+    ]
+
+    assessment = json.loads(audit(cluster_file(tmp_path, [needing]), "-o", "json").out)[
+        "assessment"
+    ]
+
+    assert [doubt["code"] for doubt in assessment["doubts"]] == ["reference"]
+
+
+def test_an_idle_workload_is_tested_if_an_autoscaler_may_start_it(tmp_path):
+    idle = faults.workload("sound", "off", replicas=0, priorityClassName="gone")
+    target = {"apiVersion": "apps/v1", "kind": "Deployment", "name": "off"}
+    spec = {"scaleTargetRef": target, "maxReplicas": 3, "metrics": [{"type": "External"}]}
+    scaler = faults.item("autoscaling/v2", "HorizontalPodAutoscaler", "sound", "keda", spec=spec)
+    running_one = faults.workload("sound")
+
+    answer = audit(cluster_file(tmp_path, [idle, scaler, running_one]), "-o", "json")
+
+    assert found_in(answer) == {("cannot-scale-up", "Deployment sound/off")}

@@ -266,7 +266,8 @@ def test_a_change_is_applied_to_the_running_pods(run, found, make, pods, stored)
     contested = [*cluster, pod("waiting", "3")]
 
     def rules(cluster, manifest):
-        return [rule for rule, _ in found(cluster, [manifest])]
+        # Without the resource, its earlier state is a doubt.
+        return [rule for rule, _ in found(cluster, [manifest]) if stored or rule != "not-checked"]
 
     assert rules(contested, make("3000m", 3)) == []
     assert rules(cluster, make("3500m", 3)) == []
@@ -480,11 +481,13 @@ def test_an_unchanged_resource_with_its_running_pods_is_no_finding(found, kind):
 @pytest.mark.parametrize("amount", ["1", "2", "17"])
 # A run that has started cannot be compared with its pods.
 @pytest.mark.parametrize("kind", [name for name in NEW if name not in ("Workflow", "TrainJob")])
-def test_the_verdict_is_the_same_without_the_resource_in_the_snapshot(found, kind, amount):
+def test_the_risks_are_the_same_without_the_resource_in_the_snapshot(found, kind, amount):
     old, new = NEW[kind][0]("1"), NEW[kind][0](amount)
     cluster = [node("a", "16"), *running_pods(old)]
 
-    assert found([*cluster, old], [new]) == found(cluster, [new])
+    with_resource = found([*cluster, old], [new])
+    # The pods may show that the resource exists, and its other fields are then unknown.
+    assert found(cluster, [new]) in (with_resource, [*with_resource, ("not-checked", None)])
 
 
 def test_fix_that_takes_a_change_back_names_the_resource_of_an_unowned_stateful_set(run):

@@ -4,55 +4,37 @@ A recording has each state of a rollout, a scale-up, a drain or a preemption on 
 plane. The truth is how the story ended. Each of its questions says at which moments it is fair.
 """
 
-import json
-
 import pytest
 
-from tests.grid.recordings import ask_in, names_in, recording, save_cluster
+from tests.grid.cells import card_in, first_value
+from tests.grid.moments import answers_of_why
+from tests.recorded.change import verdict_in
+from tests.recorded.corpus import CORPUS, in_folder, names_in, recording
 
-STORIES = names_in("moments")
+SOURCES = ["dump", "snapshot"]
 
 
-def answers(name, source, folder, commands, *, as_json):
-    """Yield each question of the story that uses one of the commands, its moment and its answer."""
+@pytest.mark.parametrize("source", SOURCES)
+@pytest.mark.parametrize("name", in_folder("moments"))
+def test_the_verdict_is_the_same_at_every_moment(name, source):
+    change = CORPUS[name]
+
+    answer = change.answer_from(source, "-o", "json", "--no-fixes")
+
+    assert verdict_in(answer) in change.content.verdicts
+
+
+@pytest.mark.parametrize("source", SOURCES)
+@pytest.mark.parametrize("name", names_in("moments"))
+def test_why_asks_for_a_fix_only_if_the_workload_does_not_recover(name, source):
     played = recording("moments", name)
-    for file, text in played["files"].items():
-        (folder / file).write_text(text)
-    for number, moment in enumerate(played["moments"]):
-        save_cluster(folder, moment, source)
-        for question in played["questions"]:
-            if number in question["at"] and question["words"][0] in commands:
-                words = question["words"]
-                yield question, number, ask_in(folder, words, question["script"], as_json=as_json)
-
-
-@pytest.mark.parametrize("source", ["dump", "snapshot"])
-@pytest.mark.parametrize("name", STORIES)
-def test_the_verdict_is_the_same_at_every_moment(name, source, tmp_path):
-    asked = answers(name, source, tmp_path, ("simulate-upgrade", "try"), as_json=True)
-
-    wrong = [
-        (number, question["words"][0], report["message"])
-        for question, number, answer in asked
-        if (report := json.loads(answer.out))["assessment"]["verdict"] not in question["verdicts"]
-    ]
-
-    assert wrong == []
-
-
-@pytest.mark.parametrize("source", ["dump", "snapshot"])
-@pytest.mark.parametrize("name", STORIES)
-def test_why_asks_for_a_fix_only_if_the_workload_does_not_recover(name, source, tmp_path):
-    played = recording("moments", name)
-    completes = played["completes"]
     # If a rollout completes by taking another workload down, `why` offers ways to avoid that.
     rollout_questions = (q for q in played["questions"] if q["words"][0] == "simulate-upgrade")
     takes_other_down = any("unsafe" in question["verdicts"] for question in rollout_questions)
 
-    for _, number, answer in answers(name, source, tmp_path, ("why",), as_json=False):
-        assert answer.code == 0, (number, answer.err)
+    for number, report in answers_of_why(name, source):
         if not takes_other_down:
-            assert ("What to do" in answer.out) is not completes, (number, answer.out)
-        if completes:
-            assert "will not fix itself" not in answer.out, (number, answer.out)
-            assert "is stuck" not in answer.out, (number, answer.out)
+            assert bool(card_in(report)) is not played["completes"], number
+        if played["completes"]:
+            diagnosis = first_value(report, "diagnosis")
+            assert not diagnosis or diagnosis["code"] != "rollout-stuck", number

@@ -16,6 +16,7 @@ from kschedx.changes.detection.detectors import table
 from kschedx.changes.detection.new_pods.facts import NewPods
 from kschedx.changes.detection.result import ChangeResult
 from kschedx.model.api.workloads.named_pods import NamedPods
+from kschedx.model.snapshot.coverage import InputCoverage
 from kschedx.model.snapshot.kinds import POD_OWNERS
 from kschedx.replay.schedulers.kube.profile import PLUGINS as PROFILE_PLUGINS
 
@@ -282,6 +283,16 @@ def test_only_the_detectors_build_a_risk() -> None:
 
     assert building
     assert [place(path) for path in building if path.parent != DETECTORS] == []
+
+
+def test_only_the_readers_of_the_input_know_the_fields_of_its_coverage() -> None:
+    readers = PACKAGE / "input", PACKAGE / "model" / "snapshot"
+    raw = re.compile(
+        rf"coverage\.({'|'.join(InputCoverage.__struct_fields__)})\b|\bInputCoverage\("
+    )
+    others = [path for path in modules(PACKAGE) if not any(map(path.is_relative_to, readers))]
+
+    assert [place(path) for path in others if raw.search(path.read_text())] == []
 
 
 def test_no_detector_can_ask_which_command_was_run() -> None:

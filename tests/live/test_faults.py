@@ -103,7 +103,7 @@ def counts(kubeconfig: Path) -> dict[str, Any]:
     parts = encode_snapshot(replace(snapshot, taken_at=None))
     return {
         "pods": len(snapshot.all(Pod)),
-        "unread": snapshot.unreadable_kinds,
+        "unread": snapshot.coverage.unreadable_kinds,
         "digest": hashlib.sha256(b"".join(parts)).hexdigest(),
     }
 

@@ -25,6 +25,7 @@ from tests.judges.live.control_plane import ADMIN, Api, ControlPlane, trusting, 
 from tests.judges.live.faulty_proxy import Quiet
 from tests.judges.live.machines import Machines
 from tests.questions import ask
+from tests.recorded.change import VERDICTS
 from tests.screens import flat
 
 PASSWORD = "correct-horse-battery"
@@ -197,7 +198,6 @@ ABOUT_A_SECRET = {
     "check": ("check", "db.yaml", "web.yaml"),
     "check a pruning": ("check", "web.yaml", "--base", "db.yaml", "--prune"),
     "why": ("why", "secret/db", "-n", "shop"),
-    "snapshot": ("snapshot", "saved.json"),
 }
 
 
@@ -272,3 +272,47 @@ def test_helm_brings_back_only_the_secret_of_its_release(shop):
     shop.run("kubectl delete secret foreign -n shop")
     code, screen, _ = shop.ask(*upgrade)
     assert (code, "it needs Secret foreign, which does not exist" in screen) == (1, True)
+
+
+CHANGES_OF_LEDGER = (
+    "try kubectl rollout restart deploy/ledger -n shop",
+    "try kubectl scale deploy/ledger -n shop --replicas=3",
+    "try kubectl set image deploy/ledger -n shop *=app:2",
+    "try kubectl set resources deploy/ledger -n shop --requests=cpu=9",
+    "try kubectl delete pods -n shop -l app=ledger",
+    "try kubectl delete secret books -n shop",
+    "try kubectl drain a b --force",
+    "try kubectl taint node a b x=y:NoExecute",
+    "simulate-upgrade --all",
+    "simulate-failure a",
+    "check web.yaml",
+    "check --all",
+)
+
+
+@pytest.mark.parametrize("token", [ADMIN, "gate"])
+@pytest.mark.parametrize("is_gone", [False, True])
+def test_a_fresh_snapshot_is_never_milder_than_the_cluster(shop, is_gone, token):
+    shop.run(apply(secret("books"), needing("ledger", "books")))
+    shop.run("kubectl rollout status deploy/ledger -n shop --timeout=90s")
+    if is_gone:
+        shop.run("kubectl delete secret books -n shop")
+    assert shop.ask("snapshot", "saved.json", token=token)[0] == 0
+
+    def severity(words, *source):
+        command, *arguments = words.split()
+        answer = ask(command, "-o", "json", *source, *arguments)
+        return VERDICTS.index(json.loads(answer.out)["assessment"]["verdict"])
+
+    try:
+        milder = [
+            each
+            for each in CHANGES_OF_LEDGER
+            if severity(each, "-f", "saved.json") < severity(each)
+        ]
+        restart = VERDICTS[severity(CHANGES_OF_LEDGER[0], "-f", "saved.json")]
+    finally:
+        shop.run("kubectl delete deploy ledger -n shop --cascade=foreground --timeout=90s")
+
+    assert milder == []
+    assert restart == ("stuck" if is_gone and token == ADMIN else "ok")

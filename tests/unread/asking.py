@@ -1,7 +1,6 @@
 """Asks `try` and `check` about a change, on a fake API server or on a file."""
 
 import io
-import json
 from contextlib import contextmanager
 from unittest import mock
 
@@ -10,6 +9,7 @@ from tests.changes.detection.manifests import saved
 from tests.changes.detection.recordings import report_of
 from tests.input.live.listing_server import ListingServer
 from tests.questions import ask
+from tests.recorded.servers import connected
 
 
 def kind_of(item):
@@ -39,18 +39,8 @@ def _verdict(command, change, folder, *source):
 def live_cluster(objects, folder, failing=None, status=403):
     """Yield the options for a cluster whose list of the kind `failing` gets this status."""
     failures = {(failing.groups[0], failing.plural): status} if failing else {}
-    server = ListingServer(objects, failures=failures)
-    config = {
-        "current-context": "test",
-        "contexts": [{"name": "test", "context": {"cluster": "test"}}],
-        "clusters": [{"name": "test", "cluster": {"server": "http://127.0.0.1:1"}}],
-    }
-    (file := folder / "kubeconfig").write_text(json.dumps(config))
-    with (
-        mock.patch("kschedx.input.live.access.ClusterAccess.connect", return_value=server),
-        mock.patch("kschedx.input.live.retries._delay", return_value=0),
-    ):
-        yield "--kubeconfig", str(file)
+    with connected(ListingServer(objects, failures=failures), folder) as source:
+        yield source
 
 
 def verdict_of_server(command, change, folder, failing=None, status=403):

@@ -45,8 +45,8 @@ class TenantServer(ListingServer):
         if named := re.fullmatch(r"/api/v1/namespaces/([^/]+)", place):
             if named[1] in self.own and "namespaces" not in self._forbidden:
                 namespaces = (item for item in self._items if item["kind"] == "Namespace")
-                found = next(item for item in namespaces if item["metadata"]["name"] == named[1])
-                return HttpResponse(200, {}, json.dumps(found).encode())
+                found = next((e for e in namespaces if e["metadata"]["name"] == named[1]), {})
+                return HttpResponse(200 if found else 404, {}, json.dumps(found).encode())
             return HttpResponse(403, {}, b"{}")
         listed = LIST.fullmatch(place)
         if listed and listed[2] not in self.own and listed[3] not in self.everywhere:

@@ -12,8 +12,8 @@ from kschedx.model.snapshot.kinds import BY_NAME
 from tests.changes.detection.manifests import saved
 from tests.model.cluster.mutations.objects import vpa
 from tests.questions import ask
+from tests.recorded.written_changes import CHANGES, WEB
 from tests.unread.asking import live_cluster
-from tests.unread.changes import CHANGES, WEB
 from tests.unread.clusters import APPS, BASE, item
 
 CLUSTER = [*BASE, *WEB, vpa("1") | {"spec": {}}, item("NodePool", "default", spec={})]

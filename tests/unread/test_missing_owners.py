@@ -4,7 +4,7 @@ import pytest
 
 from tests.changes.detection.manifests import saved
 from tests.changes.detection.recordings import report_of
-from tests.unread.changes import CHANGES
+from tests.recorded.written_changes import CHANGES
 
 
 @pytest.mark.parametrize("kind", ["CloneSet", "Deployment", "StatefulSet"])

@@ -4,7 +4,8 @@ import pytest
 
 from kschedx.advice.rights import denied_action
 from kschedx.model.cluster.wording.command_line import Call
-from tests.grid.cells import cell_named, head_and_fixes
+from tests.grid.cells import cell_named
+from tests.screens import head_and_fixes
 from tests.unread.tenant_server import EDIT, VIEW, TenantServer
 
 

@@ -5,9 +5,9 @@ import json
 
 import pytest
 
-from tests.grid.cells import cell_named, head_and_fixes
+from tests.grid.cells import cell_named
 from tests.replay.simulate.clusters import pod
-from tests.screens import flat
+from tests.screens import flat, head_and_fixes
 from tests.unread.tenant_cluster import (
     HOSTNAME,
     RESTART,

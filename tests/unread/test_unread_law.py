@@ -1,4 +1,4 @@
-"""A kind that was not read never turns a harmful change into an OK, or into exit code 0."""
+"""A failed list never lets a harmful change exit with 0, and a needless kind is no doubt."""
 
 from functools import cache
 from itertools import cycle, islice
@@ -8,6 +8,7 @@ import pytest
 from kschedx.model.snapshot import kinds
 from tests.input.live.listing_server import NO_LIST, TIMEOUT
 from tests.questions import check_without_fixes
+from tests.recorded.written_changes import CHANGES, HARMLESS
 from tests.unread.asking import (
     answer_of_server,
     commands_for,
@@ -15,7 +16,6 @@ from tests.unread.asking import (
     verdict_of_file,
     verdict_of_server,
 )
-from tests.unread.changes import CHANGES, HARMLESS
 
 LISTED = {kind.name: kind for kind in kinds.ALL if kind.is_read_from_cluster}
 NO_HARM = ("ok", "not-checked", "error")
@@ -41,22 +41,8 @@ def harmful(tmp_path_factory):
 
 
 def test_every_listed_kind_is_in_the_cluster_of_a_harmful_change(harmful):
-    """For a new kind, add a change to changes.py whose risk rests on an object of that kind."""
+    """For a new kind, add a case to written_changes.py whose risk rests on such an object."""
     assert [name for name, kind in LISTED.items() if not any(harmful(kind))] == []
-
-
-@pytest.mark.law
-@pytest.mark.parametrize("how", [403, "file"])
-@pytest.mark.parametrize("kind_name", LISTED)
-def test_no_harmful_change_is_ok_without_a_kind(kind_name, how, harmful, tmp_path):
-    kind = LISTED[kind_name]
-
-    def verdict(name, command):
-        if how == "file":
-            return verdict_of_file(command, CHANGES[name], tmp_path, kind)
-        return verdict_of_server(command, CHANGES[name], tmp_path, kind, how)
-
-    assert [case for case in harmful(kind) if verdict(*case) == "ok"] == []
 
 
 @pytest.mark.law

@@ -94,7 +94,7 @@ def test_request_goes_back_only_if_it_was_not_nearly_used_up(command, use, goes_
 
 
 def test_job_gets_the_request_of_the_last_successful_run_of_its_cron_job(tmp_path):
-    screen = Screen.of(cell_named("more-cpu.cronjob").asked_why(tmp_path))
+    screen = Screen.of(cell_named("more-cpu.cronjob").asked_why())
 
     assert re.search(r"cpu request .* from 300m to 3000m", screen.rows["Changed"])
     assert screen.fixes[0].action.startswith("Lower the cpu request of CronJob reports")

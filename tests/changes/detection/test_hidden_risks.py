@@ -18,8 +18,9 @@ from tests.changes.detection.manifests import (
     saved,
 )
 from tests.changes.detection.recordings import merged, report_of, risks_of, tried
-from tests.grid.cells import cell_named, head_and_fixes
+from tests.grid.cells import cell_named
 from tests.replay.simulate import clusters
+from tests.screens import head_and_fixes
 
 POD_LABELS = ["spec", "template", "metadata", "labels"]
 LARGE = {"resources": {"requests": {"cpu": "5"}}}
@@ -290,7 +291,7 @@ def test_a_loss_of_data_leads_the_answer_if_the_rollout_is_stuck_too(tmp_path):
         kubectl set resources {target} --requests=cpu=30
     """
 
-    head, fixes = head_and_fixes(cell._replace(script=script).tried(tmp_path))
+    head, fixes = head_and_fixes(cell._replace(script=script).tried())
 
     assert re.match(r"Stuck: the claim \S+ would be deleted, and the rollout of .* deadlock", head)
     assert "The volume and its data would be deleted too" in head

@@ -5,6 +5,7 @@ import json
 import pytest
 import yaml
 
+from kschedx.model.snapshot.coverage import Omission
 from tests.case_files import FIXTURES
 from tests.changes.detection.recordings import merged, report_of
 from tests.grid.cells import CELLS, cell_named
@@ -26,12 +27,12 @@ def verdict_and_causes(report):
 @pytest.mark.law
 @pytest.mark.parametrize("field", ["labels", "annotations"])
 @pytest.mark.parametrize("name", CELLS)
-def test_a_mark_on_a_release_changes_nothing(name, field, tmp_path):
+def test_a_mark_on_a_release_changes_nothing(name, field):
     cell = cell_named(name)
     manifest = yaml.safe_dump_all(marked(yaml.safe_load_all(cell.manifest), field))
 
-    plain = json.loads(cell.tried(tmp_path, "--no-fixes", "-o", "json"))
-    with_mark = json.loads(cell.tried(tmp_path, "--no-fixes", "-o", "json", manifest=manifest))
+    plain = json.loads(cell.tried("--no-fixes", "-o", "json"))
+    with_mark = json.loads(cell.tried("--no-fixes", "-o", "json", manifest=manifest))
 
     assert verdict_and_causes(with_mark) == verdict_and_causes(plain)
 
@@ -57,7 +58,7 @@ def test_marks_on_all_that_is_deployed_harm_no_pod(part, command, tmp_path):
     different = []
     for cluster in clusters:
         items = deployed_in(cluster)
-        if not items or read_once([cluster], complete=True).may_lack_fields:
+        if not items or read_once([cluster], complete=True).coverage.lacks(Omission.UNSAVED_FIELDS):
             continue
         with_marks = marked(marked(items, "labels"), "annotations")
         if risks(cluster, with_marks) != risks(cluster, items):

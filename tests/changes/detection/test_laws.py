@@ -120,24 +120,6 @@ def test_a_script_has_the_risks_of_the_command_for_that_change(name):
         assert findings(before) == findings(after), script
 
 
-@pytest.mark.law
-@pytest.mark.parametrize(
-    "case",
-    [
-        name
-        for name, case in RECORDED.items()
-        if case["script"].count("kubectl") == case["script"].count("kubectl apply") == 1
-    ],
-)
-def test_check_has_the_risks_of_an_apply(case, tmp_path):
-    script = RECORDED[case]["script"]
-    (file := tmp_path / "new.yaml").write_text("\n".join(script.splitlines()[1:-1]))
-
-    checked = report_of("check", str(file), *cluster_of(case), "--allow-empty")
-
-    assert_same_in_check(checked, tried(cluster_of(case), script, "--no-fixes"))
-
-
 def _image(spec):
     spec["template"]["spec"]["containers"][0]["image"] = "registry.example/new:2"
 

@@ -10,6 +10,7 @@ from tests.changes.detection.failing_clusters import ClusterFile, in_zones
 from tests.changes.detection.recordings import cluster_of, risks_of
 from tests.form import form_faults
 from tests.questions import ask
+from tests.recorded.corpus import CORPUS
 from tests.replay.simulate.clusters import deployment
 from tests.screens import Screen, flat
 
@@ -18,7 +19,10 @@ from tests.screens import Screen, flat
 def test_a_change_has_its_verdict_and_its_risks(case):
     change = CHANGES[case]
 
-    said, report = change.answer(), json.loads(change.answer("-o", "json").out)
+    said, report = (
+        CORPUS[f"verdicts/{case}"].answer(),
+        CORPUS[f"verdicts/{case}"].report(with_fixes=True),
+    )
 
     doubts = report["assessment"]["doubts"]
     assert (report["assessment"]["verdict"], said.code) == (change.verdict, change.code)

@@ -3,14 +3,10 @@
 Nobody resets the cluster between the steps, so many begin with workloads that are broken already.
 """
 
-import json
-
 import pytest
 
-from tests.changes.detection.recordings import STEPS_PER_WALK, WALKS, steps_of, tried
-
-TIMING = "--start-seconds=1", "--stop-seconds=1"
-"""The times of the recordings."""
+from tests.changes.detection.recordings import STEPS_PER_WALK, WALKS, steps_of
+from tests.recorded.corpus import CORPUS
 
 
 def ready_pods(items, workload):
@@ -23,12 +19,10 @@ def ready_pods(items, workload):
 
 @pytest.mark.parametrize("number", range(STEPS_PER_WALK))
 @pytest.mark.parametrize("walk", WALKS)
-def test_step_of_a_walk_ends_as_predicted(walk, number, tmp_path):
+def test_step_of_a_walk_ends_as_predicted(walk, number):
     step = steps_of(walk)[number]
-    file = tmp_path / "cluster.json"
-    file.write_text(json.dumps({"apiVersion": "v1", "kind": "List", "items": step["before"]}))
 
-    report = tried(("-f", str(file), "--complete"), step["script"], "--no-fixes", *TIMING)
+    report = CORPUS[f"walks/{walk}/{number}"].report()
 
     verdict = report["assessment"]["verdict"]
     assert verdict != "not-checked", report["message"]
@@ -52,12 +46,8 @@ def test_step_of_a_walk_ends_as_predicted(walk, number, tmp_path):
                 assert not step["after"].get(risk["workload"]["name"], {}).get("well"), risk
 
 
-def test_a_rollout_may_deadlock_if_a_waiting_workload_takes_a_later_share_of_quota(tmp_path):
+def test_a_rollout_may_deadlock_if_a_waiting_workload_takes_a_later_share_of_quota():
     # Here the rollout completes if the other workload takes the first share, or comes last.
-    step = steps_of("a-4")[9]
-    file = tmp_path / "cluster.json"
-    file.write_text(json.dumps({"apiVersion": "v1", "kind": "List", "items": step["before"]}))
-
-    report = tried(("-f", str(file), "--complete"), step["script"], "--no-fixes", *TIMING)
+    report = CORPUS["walks/a-4/9"].report()
 
     assert "shop/search may deadlock after 1 of 3 pods" in report["message"]

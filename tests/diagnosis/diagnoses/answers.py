@@ -10,7 +10,7 @@ ROLE = "node-role.kubernetes.io/control-plane"
 
 
 def answer(*objects: Object) -> Explanation:
-    return explained(replace(snapshot(*objects), taken_at=NOW, complete=True))
+    return explained(replace(snapshot(*objects), taken_at=NOW))
 
 
 def advice(found: Explanation) -> list[str]:

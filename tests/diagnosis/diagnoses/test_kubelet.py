@@ -10,12 +10,11 @@ import pytest
 
 from kschedx.answers.pending.watch import watch
 from kschedx.answers.pending.why import WhyQuestion, why
-from kschedx.base.record import replace
 from kschedx.input.files.save import encode_snapshot, write_snapshot_file
 from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.workloads.replicaset import ReplicaSet
-from tests.builders import node, pod, setup, snapshot
+from tests.builders import node, pod, setup, snapshot, with_coverage
 from tests.diagnosis.diagnoses.placed_pods import (
     NO_IP,
     NOW,
@@ -205,7 +204,7 @@ def test_snapshot_gives_the_same_diagnosis(objects: tuple[Object, ...], tmp_path
 
 
 def test_node_that_was_not_read_is_not_called_deleted() -> None:
-    cluster = replace(held(placed("", spec={"nodeName": "other"})), complete=False)
+    cluster = with_coverage(held(placed("", spec={"nodeName": "other"})), complete=False)
 
     assert explained(cluster).diagnosis.code == "kubelet-silent"
 
@@ -262,6 +261,6 @@ def test_attachment_is_called_stale_only_if_no_other_pod_uses_the_claim(
     users = placed(spec=spec), *(pod(name, node="n2", spec=spec) for name in others)
     cluster = held(*users, claim("data"), event("FailedAttachVolume", "Multi-Attach error"))
 
-    fixes = explained(replace(cluster, complete=complete)).fixes
+    fixes = explained(with_coverage(cluster, complete=complete)).fixes
 
     assert fixes.items[0].sentences[0].startswith(step)

@@ -11,6 +11,7 @@ from kschedx.model.api.pod import Pod
 from kschedx.model.api.workloads.deployment import Deployment
 from kschedx.model.api.workloads.replicaset import ReplicaSet
 from kschedx.model.cluster.wording.printed_commands import log_command
+from kschedx.model.snapshot.coverage import InputCoverage
 from tests.builders import node, pod, replay, snapshot
 from tests.diagnosis.diagnoses.reported import FULL, SELECTOR, declined, event, made, told
 
@@ -135,7 +136,7 @@ def test_answer_says_only_what_applies(objects: Sequence[Object], said: str, uns
 
 def test_reader_is_sent_to_events_that_were_not_read() -> None:
     assert "Read the pod's events." in told(
-        *untried("09:50"), unreadable_kinds=frozenset({"Event"})
+        *untried("09:50"), coverage=InputCoverage(complete=True).with_unreadable(["Event"])
     )
 
 

@@ -9,6 +9,7 @@ from kschedx.base.record import replace
 from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.scheduling import KubePodGroup, KubeWorkload
+from kschedx.model.snapshot.coverage import InputCoverage
 from kschedx.output.reports.explanation import Explanation
 from tests.builders import node, pod, replay, snapshot
 from tests.diagnosis.cards import parts_of
@@ -85,7 +86,9 @@ def test_pod_that_fits_gets_the_expected_diagnosis(objects: list[Object], code: 
 
 
 def test_group_that_was_not_read_is_not_called_missing() -> None:
-    found = explained(pod(spec=IN_GROUP), unreadable_kinds=frozenset({"KubePodGroup"}))
+    found = explained(
+        pod(spec=IN_GROUP), coverage=InputCoverage(complete=True).with_unreadable(["KubePodGroup"])
+    )
 
     assert found.diagnosis.code == "gang-not-checked"
     assert "PodGroup train was not read" in parts_of(found)["Unsure"]

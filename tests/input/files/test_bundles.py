@@ -193,7 +193,7 @@ def test_bundle_is_read_in_every_form(
     keys = names(snapshot)
     assert {kind: keys[kind] for kind in sorted(keys)} == EXPECTED[bundle]
     assert snapshot.version == ("v1.34.2" if bundle == "support bundle" else None)
-    assert not snapshot.complete
+    assert not snapshot.coverage.complete
 
 
 def member(name: str, kind: bytes, target: str = "") -> tarfile.TarInfo:
@@ -436,4 +436,7 @@ def test_sonobuoy_has_read_the_empty_lists_that_it_has_asked_for(
         "sonobuoy/resources/cluster/core_v1_namespaces.json": namespaces,
     }
 
-    assert read_files([str(as_folder({**SONOBUOY, **more}, tmp_path))]).lacks_pods is lacks_pods
+    assert (
+        read_files([str(as_folder({**SONOBUOY, **more}, tmp_path))]).coverage.lacks_pods
+        is lacks_pods
+    )

@@ -437,6 +437,6 @@ def test_annotations_of_a_list_describe_the_snapshot(form: str) -> None:
 
     assert snapshot.version == "v1.36.1"
     assert snapshot.taken_at == "2026-03-09T11:02:10Z"
-    assert snapshot.complete
-    assert snapshot.unreadable_kinds == {"CSINode", "StorageClass"}
-    assert not snapshot.was_read(Node) or snapshot.complete
+    assert snapshot.coverage.complete
+    assert snapshot.coverage.unreadable_kinds == {"CSINode", "StorageClass"}
+    assert not snapshot.was_read(Node) or snapshot.coverage.complete

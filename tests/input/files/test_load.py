@@ -79,7 +79,7 @@ def test_examples_load_without_a_note(name: str) -> None:
     snapshot = load([f"example:{name}"], release=RELEASE)
 
     assert snapshot.all(Pod)
-    assert snapshot.all(Node) or snapshot.only_namespaces
+    assert snapshot.all(Node) or snapshot.coverage.only_namespaces
     assert snapshot.notes == ()
 
 

@@ -44,7 +44,7 @@ def test_broken_tar_xz_is_an_error(tmp_path, end):
 def test_snapshot_in_a_fence_is_read(form):
     read = read_files([Document("chat", form.format(SNAPSHOT).encode())])
 
-    assert (list(read.all(Pod)), read.unknown_fields) == (["default/web"], {})
+    assert (list(read.all(Pod)), read.coverage.unknown_fields) == (["default/web"], {})
 
 
 def test_manifests_in_fences_keep_their_lines():

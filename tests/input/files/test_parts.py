@@ -20,6 +20,7 @@ from kschedx.input.files.save import encode_snapshot
 from kschedx.input.files.sources import Document
 from kschedx.model.api.pod import Pod
 from kschedx.model.snapshot import kinds
+from kschedx.model.snapshot.coverage import InputCoverage
 from kschedx.model.snapshot.snapshot import Snapshot
 from tests.laws import share_of
 
@@ -53,7 +54,9 @@ KUBECTL = {"apiVersion": "v1", "items": ITEMS, "kind": "List", "metadata": {"res
 IN_PARTS = {
     "kubectl get -o json": json.dumps(KUBECTL, indent=4),
     "without spaces": json.dumps(KUBECTL, separators=(",", ":")),
-    "one object per line, as kschedx writes it": b"".join(encode_snapshot(Snapshot(complete=True)))
+    "one object per line, as kschedx writes it": b"".join(
+        encode_snapshot(Snapshot(coverage=InputCoverage(complete=True)))
+    )
     .decode()
     .replace("\n]}", ",\n".join(map(json.dumps, ITEMS)) + "\n]}"),
 }
@@ -76,7 +79,7 @@ def _small_parts(monkeypatch: pytest.MonkeyPatch) -> None:
 
 def without_lines(read: Snapshot) -> tuple[object, ...]:
     notes = [PLACE.sub("", note) for note in read.notes]
-    return read.objects, notes, read.version, read.complete, read.original_documents.keys()
+    return read.objects, notes, read.version, read.coverage.complete, read.original_documents.keys()
 
 
 @pytest.mark.parametrize("text", [*IN_PARTS.values(), *IN_ONE_PIECE.values()])

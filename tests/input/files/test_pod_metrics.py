@@ -67,7 +67,7 @@ def test_use_is_read_and_changes_nothing_else(name):
             both,
             objects=plain.objects,
             sources=plain.sources,
-            namespaces_read=plain.namespaces_read,
+            coverage=replace(both.coverage, namespaces_read=plain.coverage.namespaces_read),
         )
         == plain
     )

@@ -16,9 +16,10 @@ from kschedx.base.record import replace
 from kschedx.input.files.load import read_files
 from kschedx.input.files.save import encode_snapshot, trim_snapshot, write_snapshot_file
 from kschedx.model.api.pod import Pod
+from kschedx.model.snapshot.coverage import Omission
 from kschedx.model.snapshot.kinds import ADD_ONS, LISTED_LINK_ENDS
 from kschedx.model.snapshot.snapshot import Snapshot
-from tests.builders import budget, node, pod, snapshot
+from tests.builders import budget, node, pod, snapshot, with_coverage
 
 
 def taken() -> Snapshot:
@@ -26,15 +27,15 @@ def taken() -> Snapshot:
         snapshot(node(), pod(node="n1", labels={"a": "b"}), budget()),
         version="v1.35.4",
         taken_at="2026-03-01T00:00:00Z",
-        unreadable_kinds=frozenset({"CSINode", "ResourceClaim"}),
-    )
+    ).with_unreadable("CSINode", "ResourceClaim")
 
 
 def test_a_saved_snapshot_is_read_back_unchanged(tmp_path: Path) -> None:
     path = tmp_path / "s.json"
     write_snapshot_file(encode_snapshot(taken()), path)
 
-    from_file = replace(taken(), may_lack_fields=True, saved_on="2026-03-01 at 00:00 UTC")
+    trimmed = with_coverage(taken(), omissions={Omission.UNSAVED_FIELDS})
+    from_file = replace(trimmed, saved_on="2026-03-01 at 00:00 UTC")
     assert replace(read_files([str(path)]), sources={}) == from_file
 
 

@@ -244,5 +244,5 @@ def test_a_snapshot_remembers_that_the_metrics_have_failed(serve, tmp_path):
 
     assert ask("snapshot", str(file)).code == 0
 
-    assert read_files([str(file)]).complete
+    assert read_files([str(file)]).coverage.complete
     assert FAILED in flat(ask(*WHY, "-f", str(file)).out)

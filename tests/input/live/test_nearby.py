@@ -162,7 +162,7 @@ def test_events_that_cannot_be_listed_only_give_a_note(status: int) -> None:
 
     held = read(Failing(SMALL), EventScope())
 
-    assert held.unreadable_kinds == {"Event"}
+    assert held.coverage.unreadable_kinds == {"Event"}
     assert [note.endswith(": events") for note in held.notes] == [True]
 
 
@@ -229,8 +229,12 @@ def test_overview_names_the_kinds_of_owners_that_it_leaves_out_and_a_snapshot_ha
     assert overview.notes[0].startswith(
         "not read, because there are too many kinds of owners: Kind"
     )
-    assert "Kind11x.example.com" in overview.unreadable_kinds
-    assert (whole.notes, whole.unreadable_kinds, len(owners_in(whole))) == ((), set(), 3 * TEAMS)
+    assert "Kind11x.example.com" in overview.coverage.unreadable_kinds
+    assert (whole.notes, whole.coverage.unreadable_kinds, len(owners_in(whole))) == (
+        (),
+        set(),
+        3 * TEAMS,
+    )
 
 
 def test_snapshot_has_an_object_that_owns_nothing_if_it_has_a_warning() -> None:
@@ -247,7 +251,7 @@ def test_role_without_the_optional_rights_gives_no_note_unless_the_kind_is_asked
     held = read(server, POD)
 
     assert held.notes == ()
-    assert held.unreadable_kinds == {"CronJob", "Lease", "Kind3x.example.com"}
+    assert held.coverage.unreadable_kinds == {"CronJob", "Lease", "Kind3x.example.com"}
     assert not held.was_read(CronJob)
     assert not held.was_read(Lease)
     assert read(server, EventScope("team-3", "kind3x/a")).notes == (
@@ -260,7 +264,7 @@ def test_owner_is_said_to_be_unread_if_discovery_lists_no_resources() -> None:
     held = read(ListingServer(troubled(), aggregated=False), POD)
 
     assert held.notes == ("not read, because discovery does not list them: Kind3x.example.com",)
-    assert held.unreadable_kinds == {"Kind3x.example.com"}
+    assert held.coverage.unreadable_kinds == {"Kind3x.example.com"}
 
 
 def test_owners_that_own_each_other_are_read_once() -> None:

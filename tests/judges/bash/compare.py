@@ -15,11 +15,14 @@ from kschedx.changes.deploy.shell import Line
 from kschedx.changes.deploy.shell.interpreter import Interpreter
 from kschedx.changes.deploy.shell.problems import Problems
 from kschedx.changes.deploy.shell.scanner import parse_script
+from kschedx.model.snapshot.coverage import InputCoverage
 from kschedx.model.snapshot.snapshot import Snapshot
 from tests.builders import node
 from tests.judges.bash.generate import VARIABLES, Scripts
 
-_CLUSTER = Snapshot(complete=True).with_objects([node("n1"), node("n2"), node("n3")])
+_CLUSTER = Snapshot(coverage=InputCoverage(complete=True)).with_objects(
+    [node("n1"), node("n2"), node("n3")]
+)
 _KUBECTL = r"""
 input=
 if [ "$1" = apply ]; then input=$(cat; echo .); fi

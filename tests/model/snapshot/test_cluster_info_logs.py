@@ -47,4 +47,4 @@ def test_dump_of_some_namespaces_lacks_pods(tmp_path, above, empty_lists, lacks_
 
     read = read_files([str(path)])
 
-    assert (list(read.all(Pod)), read.lacks_pods) == (["default/a"], lacks_pods)
+    assert (list(read.all(Pod)), read.coverage.lacks_pods) == (["default/a"], lacks_pods)

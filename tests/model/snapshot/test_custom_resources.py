@@ -2,11 +2,11 @@
 
 import json
 
-from kschedx.base.record import replace
 from kschedx.input.files.load import read_files
 from kschedx.input.files.save import encode_snapshot, trim_snapshot
 from kschedx.model.api.volcano import Queue
 from kschedx.model.snapshot.custom_resources import TYPES
+from tests.builders import with_coverage
 
 RESOURCES = """
 apiVersion: postgresql.cnpg.io/v1
@@ -85,10 +85,10 @@ def test_a_snapshot_saved_before_a_kind_was_known_has_not_read_it(tmp_path):
     def saved_again(snapshot):
         return _read(tmp_path, b"".join(encode_snapshot(trim_snapshot(snapshot))).decode())
 
-    assert (old.was_read(clusters), old.was_read(Queue), old.unreadable_kinds) == (
+    assert (old.was_read(clusters), old.was_read(Queue), old.coverage.unreadable_kinds) == (
         False,
         True,
         frozenset(),
     )
     assert not saved_again(old).was_read(clusters)
-    assert saved_again(replace(old, unrequested_kinds=frozenset())).was_read(clusters)
+    assert saved_again(with_coverage(old, unrequested_kinds=frozenset())).was_read(clusters)

@@ -6,7 +6,6 @@ import pytest
 
 from kschedx.answers.question.targets import find_object_by_name
 from kschedx.base.errors import KschedxError
-from kschedx.base.record import replace
 from kschedx.model.api.saved_facts import TemplateFieldChange
 from kschedx.model.cluster.wording.units import Unit
 from kschedx.model.snapshot.kinds import find_kind
@@ -121,7 +120,7 @@ def test_large_amount_that_was_written_in_gi_stays_in_gi():
 
 
 def test_kind_that_was_not_listed_is_not_blamed_on_rights_alone():
-    held = replace(snapshot(), unreadable_kinds=frozenset({"StatefulSet"}))
+    held = snapshot().with_unreadable("StatefulSet")
 
     with pytest.raises(KschedxError, match="listing statefulsets has failed or is forbidden"):
         find_object_by_name(held, find_kind("StatefulSet"), "db", "shop")

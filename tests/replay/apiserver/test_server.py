@@ -28,7 +28,7 @@ def cluster_queue(cpu):
 
 @pytest.mark.parametrize("named", [quota("1Gi"), requested("ConfigMap", data={"mode": "fast"})])
 def test_an_object_is_stored_and_then_deleted(named):
-    server = Server(Snapshot(), Release())
+    server = Server(Snapshot(is_invented=True), Release())
 
     creation = server.send(named, WriteMethod())
     deletion = server.delete(named)

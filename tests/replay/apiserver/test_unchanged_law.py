@@ -2,6 +2,7 @@
 
 import json
 
+from kschedx.model.snapshot.coverage import Omission
 from tests.changes.detection.recordings import report_of
 from tests.questions import read_once
 from tests.replay.apiserver.deployed import FILES, deployed_in
@@ -11,7 +12,9 @@ def assessments(folder):
     """Yield each dump that has manifests, with the assessment of applying them."""
     for file in FILES:
         deployed = deployed_in(file)
-        if deployed and not read_once([file], complete=True).may_lack_fields:
+        if deployed and not read_once([file], complete=True).coverage.lacks(
+            Omission.UNSAVED_FIELDS
+        ):
             applied = folder / "all.json"
             applied.write_text(json.dumps({"kind": "List", "items": deployed}, default=str))
             report = report_of("try", "-f", file, "--complete", f"kubectl apply -f {applied}")

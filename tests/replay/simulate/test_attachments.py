@@ -6,7 +6,6 @@ import pytest
 
 from kschedx.answers.rollouts.upgrade import simulate_upgrade
 from kschedx.answers.rollouts.upgrade_list import simulate_all
-from kschedx.base.record import replace
 from kschedx.changes.scenarios.rollout.description import describe
 from kschedx.changes.verdicts.risk import ChangeOutcome
 from kschedx.model.cluster.workloads.revisions import with_restart
@@ -107,9 +106,7 @@ def test_rollout_completes_if_no_volume_attachment_conflicts(case: str) -> None:
 
 
 def test_an_unknown_driver_is_not_checked() -> None:
-    snapshot = replace(
-        cluster(*NODES, _disk(), _web(SURGE)), unreadable_kinds=frozenset({"CSIDriver"})
-    )
+    snapshot = cluster(*NODES, _disk(), _web(SURGE)).with_unreadable("CSIDriver")
 
     run = describe(rolled(snapshot))
 

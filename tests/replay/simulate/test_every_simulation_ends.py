@@ -12,6 +12,7 @@ CHECK = (
     str(FIXTURES / "manifests/queue.yaml"),
     "-f",
     str(REPORTS / "azure-adds-node-in-disk-zone.yaml"),
+    "--complete",
 )
 
 

@@ -7,13 +7,12 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from kschedx.base.record import replace
 from kschedx.model.api.meta import ObjectMeta
 from kschedx.model.api.pod import Pod
 from kschedx.model.cluster.workloads.ownership import Owner
 from kschedx.replay.simulate.experiment import Experiment
 from kschedx.replay.simulate.live_pod import LivePod
-from tests.builders import control_plane
+from tests.builders import control_plane, with_coverage
 from tests.replay.simulate.clusters import cluster, deployment, node, pod, scheduler
 
 
@@ -81,6 +80,6 @@ def test_a_deployment_that_is_not_simulated_ignores_the_pods_of_its_other_replic
     old = json.loads(json.dumps(new[1:]).replace(new[1]["metadata"]["name"], "web-older"))
     snapshot = cluster(node("n1"), new, old)
     waiting = next(iter(snapshot.all(Pod).values()))
-    pasted = replace(snapshot, unknown_fields={(Pod, waiting.key): frozenset({"affinity"})})
+    pasted = with_coverage(snapshot, unknown_fields={(Pod, waiting.key): frozenset({"affinity"})})
 
     assert Experiment.of(control_plane(scheduler()), pasted, waiting).outcome().reaches_goal

@@ -17,6 +17,7 @@ from kschedx.model.api.scheduling import PriorityClass, RuntimeClass
 from kschedx.model.api.storage import PersistentVolumeClaim, StorageClass
 from kschedx.model.snapshot.admission.admit import with_admission
 from kschedx.model.snapshot.admission.defaults import with_defaults
+from kschedx.model.snapshot.coverage import InputCoverage
 from kschedx.model.snapshot.snapshot import Snapshot
 
 
@@ -31,7 +32,7 @@ def pod(**spec: Any) -> Object:
 
 def admitted(*objects: Object, complete: bool = True, minor: int = 35) -> Snapshot:
     release = Release(minor)
-    snapshot = Snapshot(complete=complete).with_objects(objects)
+    snapshot = Snapshot(coverage=InputCoverage(complete=complete)).with_objects(objects)
     return with_admission(with_defaults(snapshot, release), release)
 
 

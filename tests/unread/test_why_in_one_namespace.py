@@ -8,8 +8,9 @@ import pytest
 
 from kschedx.advice.rights import needs_more_rights
 from kschedx.model.cluster.wording.command_line import Call
-from tests.grid.cells import CELLS, cell_named, head_and_fixes
+from tests.grid.cells import CELLS, cell_named
 from tests.questions import ask
+from tests.screens import head_and_fixes
 
 CHANGED = {
     "more-cpu": "cpu request of container main from 300m to 3000m",
@@ -175,7 +176,7 @@ def test_the_rollback_comes_first_if_another_change_may_hide_behind_the_message(
 )
 def test_a_refusal_gets_the_first_fix_that_it_gets_with_all_rights(name, tmp_path):
     cell = cell_named(name)
-    _, with_all_rights = head_and_fixes(cell.asked_why(tmp_path))
+    _, with_all_rights = head_and_fixes(cell.asked_why())
 
     _, fixes = why(cell, namespace_of(cell), tmp_path)
 
