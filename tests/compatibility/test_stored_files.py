@@ -51,6 +51,7 @@ SNAPSHOTS = {
     "a376556bf/links.json": ("a376556bf/links.json", 0),
     "770f232b8/namespaces.json": ("770f232b8/namespaces.json", 0),
     "52a94e99f/references.json": ("52a94e99f/references.json", 1),
+    "ae6eef0e6/configs.json": ("ae6eef0e6/configs.json", 0),
 }
 
 
@@ -292,3 +293,9 @@ def test_references_of_an_old_snapshot_are_read(capsys: pytest.CaptureFixture[st
     run(["why", "deploy/tools/wiki", "-f", str(FOLDER / "52a94e99f" / "references.json")])
 
     assert "/containers/0/envFrom/0/configMapRef/name" in capsys.readouterr().out
+
+
+def test_an_old_snapshot_says_which_secret_is_gone() -> None:
+    cluster = "-f", str(FOLDER / "ae6eef0e6" / "configs.json")
+
+    assert risks_of(tried(cluster, "kubectl rollout restart deploy/web")) == {"stuck default/web"}
