@@ -11,8 +11,8 @@ from itertools import dropwhile
 
 from kschedx.base.record import Record
 from kschedx.base.words import format_count, inflect
-from kschedx.changes.deploy.commands import EditObjects
 from kschedx.changes.deploy.delete_objects import DeleteObjects
+from kschedx.changes.deploy.edit_objects import EditObjects
 from kschedx.changes.deploy.run_script import CommandEnd
 from kschedx.changes.deploy.simulated import SimulatedScript
 from kschedx.changes.deploy.waits import why_wait_never_ends

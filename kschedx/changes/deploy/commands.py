@@ -16,16 +16,9 @@ from collections.abc import Callable, Iterator, Sequence
 
 from kschedx.base.errors import KschedxError
 from kschedx.base.record import Record, replace
-from kschedx.changes.deploy.accounting import (
-    FieldTreatments,
-    write_for_unread_object,
-)
-from kschedx.changes.deploy.contents import contents_after_patch
-from kschedx.changes.deploy.errors import NothingToEditError, UndecidedError
+from kschedx.changes.deploy.errors import UndecidedError
 from kschedx.changes.deploy.kind_roles import KindRole, role_in_script
 from kschedx.changes.deploy.kubectl.default_flags import DefaultFlags
-from kschedx.changes.deploy.kubectl.edits import Edit, RolloutEdit
-from kschedx.changes.deploy.node_pool_edits import only_widens_node_pool
 from kschedx.changes.deploy.request import Request
 from kschedx.changes.deploy.script_server import ScriptServer
 from kschedx.changes.deploy.selection import Selection
@@ -34,20 +27,21 @@ from kschedx.changes.scenarios.missing_input import how_to_save_rows, unread_nam
 from kschedx.changes.verdicts.doubt_subject import Uncertainty
 from kschedx.changes.verdicts.risk import Doubt, DoubtCode
 from kschedx.model.api.core import Service, ServiceAccount
-from kschedx.model.api.karpenter import NodePool
 from kschedx.model.api.meta import DEFAULT_NAMESPACE, Object
 from kschedx.model.api.node import Node
+from kschedx.model.api.pod import Pod
 from kschedx.model.api.selectors import EVERYTHING
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.cluster.clock import Seconds
 from kschedx.model.cluster.status.missing_facts import require_whole_cluster
 from kschedx.model.cluster.wording.references import ObjectName
+from kschedx.model.snapshot.coverage import Gap
 from kschedx.model.snapshot.kinds import LINK_END_BY_NAME, Kind
-from kschedx.model.snapshot.snapshot import ConfigContents
+from kschedx.model.snapshot.snapshot import left_out_owners
 from kschedx.replay.apiserver.errors import NoNamespaceError, Objection, RefusedError
 from kschedx.replay.apiserver.objects.named import OtherKind, RequestedObject
 from kschedx.replay.apiserver.objects.version import NO_VERSION, Version
-from kschedx.replay.apiserver.write import Stored, Write
+from kschedx.replay.apiserver.write import Stored
 
 
 class ScriptProgress(Record):
@@ -143,8 +137,11 @@ class Command(Record, kw_only=True):
         kind = named.kind
         in_namespace = self._with_namespace(named, server)
         is_missing = error.code == "no-such-object" and not isinstance(error, NoNamespaceError)
+        unknown = server.why_unknown(in_namespace) if is_missing else None
+        if unknown and unknown.reason is Gap.OWNER_LEFT_OUT:
+            request.doubts.append(_left_out_doubt(in_namespace.object_name, server))
         # If the input lacks the whole kind, the real cluster may well have the object.
-        if (
+        elif (
             is_missing
             and isinstance(kind, Kind)
             and not (server.initial.was_read(kind.type) or server.input_has_any(kind.type))
@@ -167,12 +164,28 @@ class Command(Record, kw_only=True):
         self._require_read_namespace(named, server, request)
         role = self._note_and_get_role(named, server)
         if role is KindRole.SIMULATED and isinstance(kind, Kind):
+            if self.may_change_cluster and not named.name:
+                left_out = self._left_out_of_selection(named, server)
+                request.doubts.extend(_left_out_doubt(name, server) for name in left_out)
             self._send_tracked(named, kind, server, request)
             return
         self._send_untracked(named, role, server, request)
         if self.may_change_cluster:
             # Whatever the server knew of the object's fields is out of date now.
             server.known.forget(self._with_namespace(named, server).object_name)
+
+    def _left_out_of_selection(
+        self, named: RequestedObject, server: ScriptServer
+    ) -> Iterator[ObjectName]:
+        """Yield the objects that a selection may match, and that only their dependents show."""
+        as_read = server.initial.before_changes or server.initial
+        namespaces = {self._namespace(named, server)}
+        if self.selection.all_namespaces:
+            namespaces = {pod.namespace for pod in as_read.all(Pod).values()}
+        for namespace in sorted(namespaces):
+            for kind, name in sorted(left_out_owners(as_read, namespace)):
+                if kind == named.kind.name:
+                    yield ObjectName(kind, namespace, name)
 
     def _require_read_namespace(
         self, named: RequestedObject, server: ScriptServer, request: Request
@@ -396,111 +409,6 @@ class ChangingCommand(Command, kw_only=True):
         return True
 
 
-class EditObjects(ChangingCommand, kw_only=True):
-    """A command that edits existing objects, such as `scale` or `patch`."""
-
-    edit: Edit
-    manager: str
-    """The name of the field manager, such as "kubectl-patch"."""
-    patch: object = None
-    """The body of `kubectl patch`; None for the other verbs."""
-    keys: Sequence[str] = ()
-    """The keys that `kubectl label` or `kubectl annotate` writes or removes."""
-
-    @property
-    def simulates_operator_resources(self) -> bool:
-        return True
-
-    def _send_tracked(
-        self, named: RequestedObject, kind: Kind, server: ScriptServer, request: Request
-    ) -> None:
-        if kind.is_custom and not server.snapshot.was_read(kind.type):
-            raise kind_not_read_error(kind, server)
-        for item in self._find(named, kind, server):
-            request.found_objects.append(item)
-            name = ObjectName.of(item)
-            if server.fix_omits(name) or self._has_given_up(request):
-                continue
-            try:
-                edited = self.edit(server.document(item), item, server)
-                edited = edited if isinstance(edited, RolloutEdit) else RolloutEdit(edited)
-                document = server.corrected(name, edited.document)
-                write = request.require_accepted(
-                    server.update(item, document, self.manager, edited.intent)
-                )
-                if write.changes_spec and self.verb != "rollout restart":
-                    server.edited.add(name)
-                request.writes.append(write)
-                request.doubts.extend(FieldTreatments(write, server.initial).doubts())
-            except RefusedError as error:
-                request.refusals.append(error)
-            except NothingToEditError as error:
-                request.notes.append(f"{error}, so kubectl leaves it as it is")
-
-    def _if_none_matches(self, server: ScriptServer, request: Request) -> None:
-        if self.verb in ("scale", "patch"):
-            super()._if_none_matches(server, request)
-            return
-        # The other verbs succeed, so a script goes on. But a wrong selector must not pass as OK.
-        message = f"{self._describe_no_match(server)}, so kubectl {self.verb} would change nothing"
-        kind = self.selection.requested_objects[0].kind
-        subject = Uncertainty.EMPTY_SELECTION.of(kind.name, str(self.selection.label_selector))
-        request.doubts.append(Doubt(message, subject, is_about_outcome=False))
-
-    def _widening_of_node_pool(self, named: RequestedObject, server: ScriptServer) -> Write | None:
-        """Make the edit if it only lets a NodePool add more nodes. Otherwise return None."""
-        item = server.find_stored(named) if named.type is NodePool else None
-        if item is None:
-            return None
-        document = self.edit(server.document(item), item, server)
-        document = server.corrected(named.object_name, document)
-        trial = server.copy().update(item, document, self.manager)
-        if trial.validation.problems or not only_widens_node_pool(trial):
-            return None
-        return server.update(item, document, self.manager)
-
-    def _has_given_up(self, request: Request) -> bool:
-        """Return whether kubectl leaves the remaining objects alone.
-
-        Unlike the other verbs, `scale` ends at the first object that exists and cannot be scaled.
-        """
-        is_refused = any(error.code != "no-such-object" for error in request.refusals)
-        return self.verb == "scale" and is_refused
-
-    def _send_untracked(
-        self, named: RequestedObject, role: KindRole, server: ScriptServer, request: Request
-    ) -> None:
-        if widening := self._widening_of_node_pool(named, server):
-            request.writes.append(request.require_accepted(widening))
-            return
-        write = request.require_accepted(
-            write_for_unread_object(
-                self._with_namespace(named, server), self.verb, self.patch, self.keys
-            )
-        )
-        # A patch may remove a key of a ConfigMap or Secret that pods need.
-        if role is KindRole.REFERRED_TO and self.patch is not None:
-            address = self._address(named, server)
-            is_gone = server.is_known_to_be_gone(*address)
-            before = server.snapshot.written_config(*address) or ConfigContents(exists=not is_gone)
-            if not before.exists:
-                raise RefusedError(
-                    f"no {ObjectName(*address)}",
-                    code="no-such-object",
-                    subject=Objection.NOT_FOUND.of(ObjectName(*address)),
-                )
-            server.edited.add(ObjectName(*address))
-            request.written_configs[address] = contents_after_patch(self.patch, before)
-        for item in self._find_link_ends(named, server):
-            from kschedx.changes.deploy.link_ends import document_of_link_end, typed_link_end
-
-            name = ObjectName.of(item)
-            document = self.edit(document_of_link_end(item, server), item, server)
-            request.link_ends[name] = typed_link_end(name, server.corrected(name, document))
-        request.untracked_writes.append(write)
-        request.doubts.extend(FieldTreatments(write, server.initial).doubts())
-
-
 class StoreObjects(ChangingCommand, kw_only=True):
     """A command that a fix adds after the script. It stores objects without validating them."""
 
@@ -576,6 +484,15 @@ class Sleep(Command, kw_only=True):
     """The shell's `sleep`."""
 
     seconds: Seconds
+
+
+def _left_out_doubt(name: ObjectName, server: ScriptServer) -> Doubt:
+    return Doubt(
+        f"the input lacks {name}, although it has objects that belong to it",
+        Uncertainty.UNREAD_OWNER.of(name),
+        rows=how_to_save_rows(server.snapshot, name.kind),
+        code=DoubtCode.NOT_READ,
+    )
 
 
 def kind_not_read_error(kind: Kind, server: ScriptServer) -> UndecidedError:

@@ -138,8 +138,9 @@ class DeleteObjects(ChangingCommand, kw_only=True):
         )
 
     def _if_none_matches(self, server: ScriptServer, request: Request) -> None:
-        request.notes.append(f"{self._describe_no_match(server)}, so nothing is deleted")
         for named in self.selection.requested_objects:
             kind = named.kind
             if isinstance(kind, Kind) and not server.snapshot.was_read(kind.type):
                 request.doubts.append(kind_not_read_error(kind, server).doubt)
+        if not request.doubts:
+            request.notes.append(f"{self._describe_no_match(server)}, so nothing is deleted")

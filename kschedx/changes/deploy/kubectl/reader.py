@@ -20,7 +20,6 @@ from kschedx.changes.deploy.commands import (
     CommandRunner,
     DrainNodes,
     DryRun,
-    EditObjects,
     KnownResult,
     ReadObjects,
     SetNamespace,
@@ -28,6 +27,7 @@ from kschedx.changes.deploy.commands import (
     WaitFor,
 )
 from kschedx.changes.deploy.delete_objects import DeleteObjects
+from kschedx.changes.deploy.edit_objects import EditObjects
 from kschedx.changes.deploy.errors import UnreadableError
 from kschedx.changes.deploy.kubectl import derived, edits
 from kschedx.changes.deploy.kubectl.default_flags import ReadDefaults, default_flags

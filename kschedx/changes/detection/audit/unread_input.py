@@ -112,8 +112,16 @@ def _describe_unread(unread: Sequence[str], cluster: Snapshot) -> str:
     """Return a clause on the kinds whose objects were not read, or not all of them."""
     accounts = ServiceAccount.kind_name
     in_part = accounts in unread and cluster.all(ServiceAccount) and not _lists_accounts(cluster)
-    kinds = [shown_kind(kind) for kind in unread if not (in_part and kind == accounts)]
-    clauses = [f"{join_all(kinds)} objects were not read"] if kinds else []
+    kinds_by_place: dict[str, list[str]] = {"": [], " in all namespaces": []}
+    for kind in unread:
+        if not (in_part and kind == accounts):
+            place = " in all namespaces" if cluster.coverage.was_read(kind) else ""
+            kinds_by_place[place].append(shown_kind(kind))
+    clauses = [
+        f"{join_all(kinds)} objects were not read{place}"
+        for place, kinds in kinds_by_place.items()
+        if kinds
+    ]
     if in_part:
         clauses.append("no ServiceAccount of the input has a uid, so the cluster may have others")
     return "; ".join(clauses)

@@ -1,0 +1,130 @@
+"""`EditObjects`: the command of a script that edits existing objects, as `kubectl patch` does."""
+
+from collections.abc import Sequence
+
+from kschedx.changes.deploy.accounting import (
+    FieldTreatments,
+    write_for_unread_object,
+)
+from kschedx.changes.deploy.commands import ChangingCommand, kind_not_read_error
+from kschedx.changes.deploy.contents import contents_after_patch
+from kschedx.changes.deploy.errors import NothingToEditError
+from kschedx.changes.deploy.kind_roles import KindRole
+from kschedx.changes.deploy.kubectl.edits import Edit, RolloutEdit
+from kschedx.changes.deploy.node_pool_edits import only_widens_node_pool
+from kschedx.changes.deploy.request import Request
+from kschedx.changes.deploy.script_server import ScriptServer
+from kschedx.changes.verdicts.doubt_subject import Uncertainty
+from kschedx.changes.verdicts.risk import Doubt
+from kschedx.model.api.karpenter import NodePool
+from kschedx.model.cluster.wording.references import ObjectName
+from kschedx.model.snapshot.kinds import Kind
+from kschedx.model.snapshot.snapshot import ConfigContents
+from kschedx.replay.apiserver.errors import Objection, RefusedError
+from kschedx.replay.apiserver.objects.named import RequestedObject
+from kschedx.replay.apiserver.write import Write
+
+
+class EditObjects(ChangingCommand, kw_only=True):
+    """A command that edits existing objects, such as `scale` or `patch`."""
+
+    edit: Edit
+    manager: str
+    """The name of the field manager, such as "kubectl-patch"."""
+    patch: object = None
+    """The body of `kubectl patch`; None for the other verbs."""
+    keys: Sequence[str] = ()
+    """The keys that `kubectl label` or `kubectl annotate` writes or removes."""
+
+    @property
+    def simulates_operator_resources(self) -> bool:
+        return True
+
+    def _send_tracked(
+        self, named: RequestedObject, kind: Kind, server: ScriptServer, request: Request
+    ) -> None:
+        if kind.is_custom and not server.snapshot.was_read(kind.type):
+            raise kind_not_read_error(kind, server)
+        for item in self._find(named, kind, server):
+            request.found_objects.append(item)
+            name = ObjectName.of(item)
+            if server.fix_omits(name) or self._has_given_up(request):
+                continue
+            try:
+                edited = self.edit(server.document(item), item, server)
+                edited = edited if isinstance(edited, RolloutEdit) else RolloutEdit(edited)
+                document = server.corrected(name, edited.document)
+                write = request.require_accepted(
+                    server.update(item, document, self.manager, edited.intent)
+                )
+                if write.changes_spec and self.verb != "rollout restart":
+                    server.edited.add(name)
+                request.writes.append(write)
+                request.doubts.extend(FieldTreatments(write, server.initial).doubts())
+            except RefusedError as error:
+                request.refusals.append(error)
+            except NothingToEditError as error:
+                request.notes.append(f"{error}, so kubectl leaves it as it is")
+
+    def _if_none_matches(self, server: ScriptServer, request: Request) -> None:
+        if self.verb in ("scale", "patch"):
+            super()._if_none_matches(server, request)
+            return
+        # The other verbs succeed, so a script goes on. But a wrong selector must not pass as OK.
+        message = f"{self._describe_no_match(server)}, so kubectl {self.verb} would change nothing"
+        kind = self.selection.requested_objects[0].kind
+        subject = Uncertainty.EMPTY_SELECTION.of(kind.name, str(self.selection.label_selector))
+        request.doubts.append(Doubt(message, subject, is_about_outcome=False))
+
+    def _widening_of_node_pool(self, named: RequestedObject, server: ScriptServer) -> Write | None:
+        """Make the edit if it only lets a NodePool add more nodes. Otherwise return None."""
+        item = server.find_stored(named) if named.type is NodePool else None
+        if item is None:
+            return None
+        document = self.edit(server.document(item), item, server)
+        document = server.corrected(named.object_name, document)
+        trial = server.copy().update(item, document, self.manager)
+        if trial.validation.problems or not only_widens_node_pool(trial):
+            return None
+        return server.update(item, document, self.manager)
+
+    def _has_given_up(self, request: Request) -> bool:
+        """Return whether kubectl leaves the remaining objects alone.
+
+        Unlike the other verbs, `scale` ends at the first object that exists and cannot be scaled.
+        """
+        is_refused = any(error.code != "no-such-object" for error in request.refusals)
+        return self.verb == "scale" and is_refused
+
+    def _send_untracked(
+        self, named: RequestedObject, role: KindRole, server: ScriptServer, request: Request
+    ) -> None:
+        if widening := self._widening_of_node_pool(named, server):
+            request.writes.append(request.require_accepted(widening))
+            return
+        write = request.require_accepted(
+            write_for_unread_object(
+                self._with_namespace(named, server), self.verb, self.patch, self.keys
+            )
+        )
+        # A patch may remove a key of a ConfigMap or Secret that pods need.
+        if role is KindRole.REFERRED_TO and self.patch is not None:
+            address = self._address(named, server)
+            is_gone = server.is_known_to_be_gone(*address)
+            before = server.snapshot.written_config(*address) or ConfigContents(exists=not is_gone)
+            if not before.exists:
+                raise RefusedError(
+                    f"no {ObjectName(*address)}",
+                    code="no-such-object",
+                    subject=Objection.NOT_FOUND.of(ObjectName(*address)),
+                )
+            server.edited.add(ObjectName(*address))
+            request.written_configs[address] = contents_after_patch(self.patch, before)
+        for item in self._find_link_ends(named, server):
+            from kschedx.changes.deploy.link_ends import document_of_link_end, typed_link_end
+
+            name = ObjectName.of(item)
+            document = self.edit(document_of_link_end(item, server), item, server)
+            request.link_ends[name] = typed_link_end(name, server.corrected(name, document))
+        request.untracked_writes.append(write)
+        request.doubts.extend(FieldTreatments(write, server.initial).doubts())
