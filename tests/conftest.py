@@ -12,9 +12,11 @@ from hypothesis.internal.conjecture import providers
 
 from kschedx.cli import garbage_collection
 from kschedx.cli.arguments.subcommand import Subcommand
+from kschedx.replay.apiserver.definitions.lookup import Definitions
 from kschedx.replay.schedulers.kube import cycle
 from kschedx.replay.schedulers.kube.profile import Profile
 from tests.case_files import GOLDENS
+from tests.definitions import accept_all
 from tests.durations import DurationRecorder
 from tests.goldens import WHOLE_REPORTS, codes_and_facts, whole_without_prose
 from tests.laws import ALL_EXAMPLES
@@ -161,6 +163,12 @@ def pytest_configure(config: pytest.Config) -> None:
         # Hypothesis draws constants of the modules that are loaded, and so depends on earlier
         # tests.
         pytest.MonkeyPatch().setattr(providers, "_get_local_constants", providers.Constants)
+
+
+@pytest.fixture
+def any_definition(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Give each custom kind a definition that accepts all, for a test of what its objects do."""
+    monkeypatch.setattr(Definitions, "_in_files", accept_all)
 
 
 @pytest.fixture

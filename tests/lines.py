@@ -28,7 +28,8 @@ def row_text(owner) -> str:
 
 def story_lines(simulation) -> list[str]:
     """Return the rows on what happens in a simulation, and then its outlook."""
-    lines = [row.statement.text for row in simulation.rows if not is_warning(row)]
+    rows = (row for row in simulation.rows if row.label is not Label.EVIDENCE)
+    lines = [row.statement.text for row in rows if not is_warning(row)]
     lines.append(getattr(simulation, "outlook", ""))  # a list of rollouts has none
     return [as_sentence_unless_ended(line) for line in lines if line]
 

@@ -106,7 +106,7 @@ def find(
     if manifests.gitops_objects:
         from kschedx.findings.gitops_objects import gitops_findings  # most manifests have none
 
-        findings += gitops_findings(manifests)
+        findings += gitops_findings(manifests, plan.before)
     return [*findings, *unchecked_input(plan.unchecked, analysis.decided_by_kueue)], applied
 
 

@@ -24,10 +24,12 @@ from kschedx.input.repository.plain_values import format_scalar
 from kschedx.model.api.validation import format_path
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.snapshot.field_path import ManifestField
+from kschedx.model.snapshot.snapshot import Snapshot
+from kschedx.replay.apiserver.definitions.lookup import Definitions
 from kschedx.replay.apiserver.validation.gitops_validation import (
     Consequence,
     GitOpsFault,
-    faults_in,
+    faults_by,
     faults_in_generated,
     faults_in_name,
 )
@@ -40,8 +42,12 @@ _MAY_GET_VALUES: Final = "its chart was rendered with only its default values"
 _NAME_IN_TEMPLATE: Final = ("spec", "template", "metadata", "name")
 
 
-def gitops_findings(manifests: Manifests) -> list[Finding]:
+def gitops_findings(manifests: Manifests, cluster: Snapshot) -> list[Finding]:
     """Return a finding for each field at fault in the objects of Argo CD and Flux."""
+    definitions = Definitions(cluster)
+    for manifest in manifests.documents.values():
+        definitions.note_write(manifest.value)
+    definitions.establish()
     written = {
         (each.source.file, each.kind, each.metadata_object.name)
         for each in manifests.documents.values()
@@ -51,10 +57,10 @@ def gitops_findings(manifests: Manifests) -> list[Finding]:
         if "sops" in item.value:
             continue
         if item.conflicts:
-            for finding in _findings_for_conflicts(item):
+            for finding in _findings_for_conflicts(item, cluster):
                 findings.setdefault((finding.key, item.source), finding)
             continue
-        faults = faults_in(item.value)
+        faults = faults_by(definitions, item.value)
         if item.identity not in written:  # the simulated API server sees the other names
             faults += faults_in_name(item.value)
         if _may_be_partial(item, faults):
@@ -72,8 +78,12 @@ def gitops_findings(manifests: Manifests) -> list[Finding]:
     return list(findings.values())
 
 
-def _findings_for_conflicts(item: GitOpsObject) -> Iterator[Finding]:
+def _findings_for_conflicts(item: GitOpsObject, cluster: Snapshot) -> Iterator[Finding]:
     for conflict in item.conflicts:
+        if conflict.new_namespace and (
+            cluster.is_invented or not cluster.lacks_namespace(conflict.new_namespace)
+        ):
+            continue
         violation = RuleViolation(
             conflict.segments, conflict.why, is_missing_field=conflict.is_missing_field
         )

@@ -27,6 +27,7 @@ _FIELDS: Final = (
     "nodeLoss",
     "exclude",
     "localSources",
+    "definitions",
 )
 _HINT: Final = f"{FILE} holds check: with {', '.join(_FIELDS)}"
 
@@ -47,6 +48,8 @@ class CheckSettings(Record):
     """The paths that are not checked."""
     local_sources: tuple[str, ...] = ()
     """The sources of Flux and the URLs that stand for the checkout (--local-source)."""
+    definitions: tuple[str, ...] = ()
+    """The files and folders with CustomResourceDefinitions (--definitions)."""
     base_severities: Mapping[str, Severity] | None = None
     """The `severities` at --base-ref, which a change cannot lower; None without a base."""
 
@@ -131,7 +134,12 @@ def settings_from(value: Any, name: str) -> CheckSettings:
     # The paths are relative to the folder of the settings file.
     exclusions = Exclusions().with_patterns(paths, str(Path(name).parent))
     sources = _parse_texts(check, "localSources", "names or URLs", name)
-    return CheckSettings(severities, disabled, fail_on, baseline, node_loss, exclusions, sources)
+    definitions = tuple(
+        str(Path(name).parent / path) for path in _parse_texts(check, "definitions", "paths", name)
+    )
+    return CheckSettings(
+        severities, disabled, fail_on, baseline, node_loss, exclusions, sources, definitions
+    )
 
 
 def _check_section(value: Any, name: str) -> dict[str, Any]:

@@ -48,6 +48,7 @@ class Label(enum.StrEnum):
     ASSUMES = "Assumes"
     ASK = "Ask"
     NOTE = "Note"
+    EVIDENCE = "Evidence"
     VALUES = "Values"
     IN_GIT = "In git"
     RUN = "Run"

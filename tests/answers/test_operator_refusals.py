@@ -10,6 +10,8 @@ from tests.questions import ask
 from tests.replay.simulate import operators
 from tests.replay.simulate.operators import ECK, resource
 
+pytestmark = pytest.mark.usefixtures("any_definition")
+
 CNPG = "postgresql.cnpg.io/v1"
 ONE_CPU = {"requests": {"cpu": "1"}, "limits": {"cpu": "1"}}
 ABOVE_LIMIT = {"requests": {"cpu": "2"}, "limits": {"cpu": "1"}}

@@ -6,7 +6,7 @@ from typing import NamedTuple
 from kschedx.input.live.client import HttpResponse
 from kschedx.model.api.served_kinds import is_namespaced, served_kinds
 from tests.cli.named_server import Server
-from tests.input.live.listing_server import LIST, plural_of
+from tests.input.live.listing_server import ACCESS_REVIEWS, LIST, plural_of
 
 
 class Sent(NamedTuple):
@@ -22,10 +22,14 @@ def _response(status, body):
 
 
 class JudgingServer(Server):
-    """`refusals` has a status and a message by plural. Other writes are accepted."""
+    """`refusals` has a status and a message by plural. Other writes are accepted.
 
-    def __init__(self, items, refusals):
+    `denied` has what the user may not do, such as "patch secrets". "*" stands for all writes.
+    """
+
+    def __init__(self, items, refusals, denied=()):
         super().__init__(items)
+        self._denied = denied
         self._refusals, self.sent = refusals, {}
 
     def get(self, path, **options):
@@ -45,6 +49,13 @@ class JudgingServer(Server):
         return _response(404, {"kind": "Status", "message": "not found"})
 
     def dry_run(self, method, path, body, query):
+        if path == ACCESS_REVIEWS:
+            asked = json.loads(body[1])["spec"]["resourceAttributes"]
+            resource = "/".join(filter(None, (asked["resource"], asked["subresource"])))
+            is_denied = f"{asked['verb']} {resource}" in self._denied or (
+                "*" in self._denied and asked["verb"] != "get"
+            )
+            return _response(201, {"status": {"allowed": not is_denied}})
         plural = path.split("/")[-1 if method == "POST" else -2]
         self.sent[plural] = Sent("apply-patch" in body[0], dict(query), json.loads(body[1]))
         if plural in self._refusals:

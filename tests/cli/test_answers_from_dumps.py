@@ -66,7 +66,8 @@ def test_list_of_rollouts_has_the_verdict_and_reason_of_the_single_question(tmp_
     assert [each["assessment"]["verdict"] for each in listed] == ["caution", "not-checked"]
     for each in listed:
         alone = ask("simulate-upgrade", f"deploy/{each['workload']['name']}", *source)
-        assert each["assessment"] == json.loads(alone.out)["assessment"]
+        # The list stands for no command, and so has no writes.
+        assert each["assessment"] == json.loads(alone.out)["assessment"] | {"writes": []}
     assert "only one replica" in listed[0]["cause"]
 
 

@@ -282,7 +282,7 @@ def test_read_keys_reads_what_the_running_pods_need(answer, command, keys):
     screen, server = answer(f"kubectl {command}", [*NEEDS_DB, *secrets], ["--read-keys"])
 
     assert ("Secret db, which does not exist" in screen) != bool(keys)
-    assert not server.sent
+    assert set(server.sent) <= {"deployments"}
 
 
 @pytest.mark.parametrize(("field", "verdict"), [("data", "OK"), ("binaryData", "Stuck")])
@@ -321,3 +321,43 @@ def test_a_restart_sends_the_annotation_of_kubectl_and_no_fact(answer):
     assert "kubectl.kubernetes.io/restartedAt" in sent
     assert "kschedx.io" not in sent
     assert FACTS_KEY not in sent
+
+
+SET_IMAGE = "kubectl set image deploy/web c=app:2"
+DENIED = 403, "ValidatingAdmissionPolicy 'p' with binding 'p' denied request: no"
+
+
+@pytest.mark.parametrize(
+    ("refusal", "verdict", "phrase"),
+    [
+        (DENIED, "Refused", "denied request: no"),
+        ((500, 'failed calling webhook "a": refused'), "Not checked", "failed calling webhook"),
+        ((400, 'admission webhook "a" does not support dry run'), "OK", "no dry run has tested"),
+        ((503, "busy"), "OK", "the API server did not answer"),
+    ],
+)
+def test_try_sends_its_request_by_default(answer, refusal, verdict, phrase, monkeypatch):
+    monkeypatch.setattr("kschedx.input.live.retries._delay", lambda *_: 0)
+
+    screen, server = answer(SET_IMAGE, options=("--no-fixes",), deployments=refusal)
+
+    assert screen.startswith(verdict)
+    assert phrase in screen
+    assert list(server.sent) == ["deployments"]
+
+
+@pytest.mark.parametrize(
+    ("denied", "verdict", "phrase"),
+    [
+        (["*"], "OK", "you may not patch deployments.apps in namespace default"),
+        (["patch deployments/scale", "update deployments/scale"], "Refused", "apps/scale"),
+    ],
+)
+def test_only_a_reader_may_lack_a_right(denied, verdict, phrase, answer, monkeypatch):
+    monkeypatch.setattr(JudgingServer.__init__, "__defaults__", (denied,))
+
+    screen, server = answer(f"{SET_IMAGE} && kubectl scale deploy/web --replicas=1", options=())
+
+    assert screen.startswith(verdict)
+    assert phrase in screen
+    assert bool(server.sent) is (verdict == "Refused")

@@ -34,6 +34,8 @@ from tests.replay.simulate.clusters import deployment, node, pod
 from tests.replay.simulate.operators import resource
 from tests.screens import Screen
 
+pytestmark = pytest.mark.usefixtures("any_definition")
+
 
 def test_every_kind_that_is_read_has_rules_and_a_case():
     assert POD_RULES.keys() == TYPES.keys()

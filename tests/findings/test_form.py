@@ -14,7 +14,9 @@ from tests.screens import Screen
 
 
 @pytest.mark.parametrize(("code", "name"), CASES)
-def test_findings_follow_the_form(code, name, tmp_path, monkeypatch):
+def test_findings_follow_the_form(code, name, tmp_path, monkeypatch, request):
+    if code != "api-not-served":
+        request.getfixturevalue("any_definition")
     monkeypatch.chdir(tmp_path)
     whole = report_of(code, name)
 

@@ -14,6 +14,8 @@ from tests.lines import fix_sentences
 from tests.replay.simulate.clusters import node
 from tests.replay.simulate.operators import resource
 
+pytestmark = pytest.mark.usefixtures("any_definition")
+
 NODES = [node(name, "4") for name in "abc"]
 TAINTED = [{**each, "spec": {"taints": [{"key": "db", "effect": "NoSchedule"}]}} for each in NODES]
 REQUIRED = "requiredDuringSchedulingIgnoredDuringExecution"

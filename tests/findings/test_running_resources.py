@@ -23,6 +23,8 @@ from tests.model.ecosystem.products import items_of
 from tests.replay.simulate import operators
 from tests.replay.simulate.clusters import node, pod, stateful_set
 
+pytestmark = pytest.mark.usefixtures("any_definition")
+
 CORDONED = {**node("a", "16"), "spec": {"unschedulable": True}}
 
 

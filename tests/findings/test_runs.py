@@ -11,6 +11,8 @@ from tests.findings.resources import NODES, TAINTED, TOLERATIONS, cpu
 from tests.replay.simulate.clusters import pod
 from tests.replay.simulate.operators import owned, resource
 
+pytestmark = pytest.mark.usefixtures("any_definition")
+
 ARGO = "argoproj.io/v1alpha1"
 SSD = {"disk": "ssd"}
 ERROR, UNKNOWN = "unschedulable", "not-checked"

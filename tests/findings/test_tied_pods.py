@@ -5,6 +5,8 @@ import pytest
 from tests.replay.simulate.clusters import node, pod
 from tests.replay.simulate.operators import owned, resource
 
+pytestmark = pytest.mark.usefixtures("any_definition")
+
 HOST = "kubernetes.io/hostname"
 REQUIRED = "requiredDuringSchedulingIgnoredDuringExecution"
 SMALL = node("small", "2")

@@ -10,6 +10,8 @@ from tests.findings.resources import NEW, NODES, postgres
 from tests.replay.simulate import operators
 from tests.replay.simulate.custom_workloads import leader_worker_set
 
+pytestmark = pytest.mark.usefixtures("any_definition")
+
 SECRET = "hunter2-hunter2"
 RUNNING = [*NODES, postgres(), *operators.cloudnative_pg("x", "1", "a", "b", "c")]
 

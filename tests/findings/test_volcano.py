@@ -9,6 +9,8 @@ import pytest
 from kschedx.model.cluster.scheduling.pod_groups import MAX_PODS_PER_TASK
 from tests.findings.sets import cluster, document, found, node, pod_spec, workload
 
+pytestmark = pytest.mark.usefixtures("any_definition")
+
 QUEUE = document(
     "scheduling.volcano.sh/v1beta1",
     "Queue",

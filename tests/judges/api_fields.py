@@ -1,9 +1,10 @@
 """Writes the table of the fields of Kubernetes' own kinds, from the API's OpenAPI schemas.
 
-python -m tests.judges.api_fields 1.30.14 1.34.12 1.37.3 1.38.0-rc.0
+python -m tests.judges.api_fields 1.30.14 1.31.0 1.32.0 1.33.0 1.34.3 1.35.0 1.36.0 1.37.3 1.38.0
 
 It needs Go, to download these releases. The table has every field that any of them knows, with its
-type and the way in which it is merged.
+type and the way in which it is merged. Name each minor release, oldest first: a field that is newer
+than its type gets the option `since`, and one that was removed from its type gets `until`.
 """
 
 import json
@@ -11,6 +12,7 @@ import subprocess
 import sys
 import tempfile
 import zipfile
+from collections import defaultdict
 from pathlib import Path
 
 TABLE = Path(__file__).parents[2] / "kschedx/model/api/api_fields.tsv"
@@ -67,8 +69,15 @@ def ways_to_merge(schema, definitions):
         yield "atomic"
 
 
+def with_releases(field, minors, minors_of_type):
+    """Return a field's type and options, with the releases that have it unless all do."""
+    since = [f"since={minors[0]}"] * (minors[0] > minors_of_type[0])
+    until = [f"until={minors[-1]}"] * (minors[-1] < minors_of_type[-1])
+    return ";".join((field, *since, *until))
+
+
 def main(versions):
-    rows = {}
+    rows, minors = {}, defaultdict(list)
     for version in versions:
         definitions, table = definitions_of(version), {}
         for name, defined in definitions.items():
@@ -77,6 +86,11 @@ def main(versions):
                 type_of({"$ref": name}, definitions, table)
         for name, fields in table.items():
             rows.setdefault(name, {}).update(fields)
+            for key in (None, *fields):
+                minors[name, key].append(int(version.split(".")[1]))
+    for name, fields in rows.items():
+        for key, field in fields.items():
+            fields[key] = with_releases(field, minors[name, key], minors[name, None])
     lines = (
         f"{name}\t{' '.join(map(':'.join, sorted(rows[name].items())))}\n" for name in sorted(rows)
     )

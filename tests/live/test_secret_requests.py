@@ -4,16 +4,9 @@ A proxy records every request and reply. Those of Helm, which reads its releases
 """
 
 import base64
-import gzip
 import http.client
 import json
-import os
 import shutil
-import subprocess
-import threading
-from http.server import BaseHTTPRequestHandler
-from pathlib import Path
-from typing import NamedTuple
 from urllib.parse import parse_qs, urlsplit
 
 import pytest
@@ -21,9 +14,8 @@ import yaml
 
 from tests.input.repository.trees import write
 from tests.judges.live.admission import apply, deployment, named
-from tests.judges.live.control_plane import ADMIN, Api, ControlPlane, trusting, write_kubeconfig
-from tests.judges.live.faulty_proxy import Quiet
-from tests.judges.live.machines import Machines
+from tests.judges.live.control_plane import ADMIN
+from tests.live.recording import RecordedCluster, recorded
 from tests.questions import ask
 from tests.recorded.change import VERDICTS
 from tests.screens import flat
@@ -35,48 +27,6 @@ RESTART = "kubectl rollout restart deploy/web -n shop"
 MANY = [f"part-{number}" for number in range(7)]
 
 
-class Exchange(NamedTuple):
-    path: str
-    accept: str
-    status: int
-    body: bytes
-
-    @property
-    def is_for_secrets(self):
-        return "secrets" in urlsplit(self.path).path.split("/")
-
-
-class Recorder(BaseHTTPRequestHandler):
-    """Passes GET requests on, with the token of its server. Any other method gets a 501."""
-
-    protocol_version = "HTTP/1.1"
-
-    def do_GET(self):
-        proxy = self.server
-        headers = {name: self.headers[name] for name in ("Accept", "Accept-Encoding")}
-        headers = {name: value for name, value in headers.items() if value}
-        headers["Authorization"] = f"Bearer {proxy.token}"
-        connection = http.client.HTTPSConnection(proxy.upstream, context=trusting(), timeout=60)
-        try:
-            connection.request("GET", self.path, headers=headers)
-            reply = connection.getresponse()
-            body = reply.read()
-        finally:
-            connection.close()
-        if reply.getheader("Content-Encoding") == "gzip":
-            body = gzip.decompress(body)
-        if not self.headers["User-Agent"].startswith("Helm"):
-            proxy.exchanges.append(Exchange(self.path, self.headers["Accept"], reply.status, body))
-        self.send_response(reply.status)
-        self.send_header("Content-Type", reply.getheader("Content-Type"))
-        self.send_header("Content-Length", str(len(body)))
-        self.end_headers()
-        self.wfile.write(body)
-
-    def log_message(self, *_):
-        pass
-
-
 def secret(name):
     return named("Secret", name, stringData={"password": PASSWORD})
 
@@ -86,22 +36,8 @@ def needing(name, *secrets, image="app:1"):
     return deployment(name, image=image, container={"envFrom": sources})
 
 
-class Shop:
-    """A cluster whose Deployment web needs the Secret db, and the proxy in front of it."""
-
-    def __init__(self, plane, folder, kubectl, proxy):
-        self.folder, self.proxy = folder, proxy
-        path = f"{Path(kubectl).parent}{os.pathsep}{os.environ['PATH']}"
-        self._env = {"PATH": path, "HOME": folder, "KUBECONFIG": plane.kubeconfig}
-
-    def run(self, script, *, check=True):
-        return subprocess.run(
-            ["bash", "-ec", script],
-            env=self._env,
-            cwd=self.folder,
-            capture_output=True,
-            check=check,
-        )
+class Shop(RecordedCluster):
+    """A cluster whose Deployment web needs the Secret db."""
 
     def ask(self, command, *words, token=ADMIN):
         """Return the exit code, the screen and the requests for Secrets, which leak nothing."""
@@ -115,47 +51,17 @@ class Shop:
             assert json.loads(each.body)["kind"] == ("Table" if each.status == 200 else "Status")
             assert not any(form in each.body for form in CONTENT)
         assert not any(form in each.body for each in exchanges for form in CONTENT[:2])
-        self.proxy.totals.append((len(exchanges), len(for_secrets)))
         return said.code, flat(said.out + said.err), for_secrets
 
 
 @pytest.fixture(scope="module")
 def cluster(binaries, kubectl, tmp_path_factory):
     folder = tmp_path_factory.mktemp("secrets")
-    with ControlPlane(binaries, folder, controllers=True, users={"gate": "gate"}) as plane:
-        proxy = Quiet(("127.0.0.1", 0), Recorder)
-        proxy.upstream, proxy.totals = urlsplit(plane.server).netloc, []
-        write_kubeconfig(folder / "proxied", f"http://127.0.0.1:{proxy.server_port}", {}, {})
-        done, machines = threading.Event(), Machines(Api(plane.server))
-
-        def act():
-            while not done.wait(0.1):
-                machines.act()
-
-        threads = threading.Thread(target=act), threading.Thread(target=proxy.serve_forever)
-        for thread in threads:
-            thread.start()
-        try:
-            yield populated(Shop(plane, folder, kubectl, proxy), plane)
-            requests, for_secrets = map(sum, zip((0, 0), *proxy.totals, strict=True))
-            counts = f"{len(proxy.totals)} commands, {requests} requests, {for_secrets} for Secrets"
-            print(counts)  # noqa: T201 - `pytest -s` shows it
-        finally:
-            done.set()
-            proxy.shutdown()
-            proxy.server_close()
-            for thread in threads:
-                thread.join()
-            machines.api.close()
+    with recorded(Shop, binaries, folder, kubectl, ["gate"]) as shop:
+        yield populated(shop)
 
 
-def populated(shop, plane):
-    room = {"cpu": "4", "memory": "8Gi", "pods": "30"}
-    status = {"capacity": room, "conditions": [{"type": "Ready", "status": "True"}]}
-    for name in "ab":
-        metadata = {"name": name, "labels": {"kubernetes.io/hostname": name}}
-        plane.api.create("/api/v1/nodes", {"metadata": metadata, "status": status})
-    shop.run("kubectl taint node --all node.kubernetes.io/not-ready-\nkubectl create ns shop")
+def populated(shop):
     # A client-side apply copies the values into an annotation of each Secret.
     shop.run(apply(*map(secret, ("db", *MANY)), needing("web", "db"), needing("parts", *MANY)))
     shop.run("kubectl rollout status deploy -n shop --timeout=90s")

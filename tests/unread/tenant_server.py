@@ -6,7 +6,7 @@ import re
 from unittest import mock
 
 from kschedx.input.live.client import HttpResponse
-from tests.input.live.listing_server import LIST, ListingServer
+from tests.input.live.listing_server import ACCESS_REVIEWS, LIST, ListingServer
 from tests.questions import ask
 
 NOT_IN_VIEW = ("csistoragecapacities", "leases", "rolebindings")
@@ -29,7 +29,9 @@ class TenantServer(ListingServer):
         self.reviewed = []
 
     def dry_run(self, method, path, body, query):
-        """Answer the review of the user's rights, which is the only request that is no GET."""
+        """Answer the reviews of the user's rights, which are the only requests that are no GET."""
+        if path == ACCESS_REVIEWS:
+            return super().dry_run(method, path, body, query)
         assert (method, path) == ("POST", "/apis/authorization.k8s.io/v1/selfsubjectrulesreviews")
         self.reviewed.append(json.loads(body[1])["spec"]["namespace"])
         return HttpResponse(201, {}, json.dumps({"status": self.review_status}).encode())

@@ -15,6 +15,8 @@ from tests.replay.simulate.clusters import deployment, node, pod, stateful_set
 from tests.replay.simulate.custom_workloads import advanced_set, clone_set, leader_worker_set
 from tests.screens import Screen, flat
 
+pytestmark = pytest.mark.usefixtures("any_definition")
+
 NODES = [node("n1"), node("n2")]
 KINDS = {
     "cloneset/web": clone_set,

@@ -13,6 +13,7 @@ from pathlib import Path
 import pytest
 
 import kschedx
+from tests.definitions import definition
 from tests.replay.simulate.clusters import node, pod
 
 ROOT = Path(__file__).parents[2]
@@ -69,7 +70,8 @@ def cluster(cpu, *nodes):
     pods = [pod(f"web-{n}", cpu, on=name, labels={"app": "web"}) for n, name in enumerate(nodes)]
     for item in pods:
         item["metadata"]["ownerReferences"] = [owner]
-    return [node("n1", "4"), node("n2", "4"), toy_set(len(pods), cpu), *pods]
+    defined = definition(kind="ToySet", group="apps.example.com")
+    return [node("n1", "4"), node("n2", "4"), defined, toy_set(len(pods), cpu), *pods]
 
 
 def serve(folder):

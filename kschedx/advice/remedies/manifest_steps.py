@@ -56,6 +56,7 @@ from kschedx.model.ecosystem.deploy_tools import (
     HELM,
     UNKNOWN_TOOL,
 )
+from kschedx.model.snapshot.served_api import needs_definition
 from kschedx.model.snapshot.snapshot import key_of
 from kschedx.rows.row import Label, Row
 
@@ -321,10 +322,12 @@ def _use_served_version(facts: UnservedKind, name: ObjectName) -> tuple[Fix, ...
     """Return the fix for a manifest whose kind or apiVersion the API server does not serve."""
     assert facts.refused.remedy is not None
     manifest = facts.manifest
+    if not facts.refused.remedy.values:
+        return manual_fixes(facts.refused.remedy.action, "the API server knows the kind")
     ((field, new),) = facts.refused.remedy.values
     old = manifest.value[field]
     # Only alpha and beta versions are ever removed.
-    is_removed = not is_stable(manifest.api_version)
+    is_removed = not (is_stable(manifest.api_version) or needs_definition(manifest.api_version))
     notes = []
     if is_removed:
         hint = "if a chart asks for the cluster's versions, give helm template --api-versions"

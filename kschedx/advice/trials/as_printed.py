@@ -22,6 +22,7 @@ from kschedx.advice.edits.moves import held_pods, moved_pods
 from kschedx.base.errors import KschedxError
 from kschedx.base.record import Record, replace
 from kschedx.base.work import stop_if_out_of_work
+from kschedx.changes.deploy.selection import names_unknown_kind
 from kschedx.changes.deploy.shell.reading import read_script
 from kschedx.changes.deploy.simulated import ScriptRun, SimulatedScript
 from kschedx.changes.detection.orders import simulate_without_analysis
@@ -82,6 +83,8 @@ class CommandsRun(Record, dict=True):
         try:
             script = read_script(f" && sleep {PAUSE_SECONDS} && ".join(blocks))
         except KschedxError:  # a command is one of another program
+            return None
+        if any(names_unknown_kind(command.selection) for command in script.commands):
             return None
         with_nodes = _with_new_nodes(new_nodes, later_steps, pod, cluster)
         scenario = ScriptRun.of(plane, with_nodes.snapshot, script, Timing())

@@ -1,8 +1,8 @@
 """Works out which objects a change would write, before the change is assessed.
 
 A `Write` is one creation or update of an object, with its old and its new version. Knowing the
-writes early lets kschedx ask the live cluster about them. With `--dry-run=server` it sends them to
-the real API server, and with `--read-keys` it reads the keys of the ConfigMaps and Secrets that the
+writes early lets kschedx ask the live cluster about them. It sends them to the real API server as
+dry runs, and with `--read-keys` it reads the keys of the ConfigMaps and Secrets that the
 new pods need.
 """
 
@@ -16,17 +16,27 @@ from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.clock import Timing
 from kschedx.model.cluster.mutations.example import stored_workload
 from kschedx.model.snapshot.admission.requirements import requirements_of
+from kschedx.model.snapshot.server_review import NeededRight
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.apiserver.objects.version import Version
 from kschedx.replay.apiserver.write import Stored, Write
 
 
 def writes_of_script(snapshot: Snapshot, script: Script, setup: Setup) -> Sequence[Write]:
-    """Simulate a script of kubectl commands once, and return the writes that it makes.
+    """Simulate a script of kubectl commands once, and return the writes that it makes."""
+    writes, _ = requests_of_script(snapshot, script, setup)
+    return writes
+
+
+def requests_of_script(
+    snapshot: Snapshot, script: Script, setup: Setup
+) -> tuple[Sequence[Write], Sequence[NeededRight]]:
+    """Simulate a script once, and return its writes and the rights that it needs.
 
     Each workload that tries to create pods, as in a drain, also gets a write that changes nothing.
     That way, the cluster is asked about its new pods too.
     """
+    from kschedx.changes.deploy.needed_rights import rights_needed_by
     from kschedx.changes.deploy.simulated import ScriptRun
 
     control_plane = control_plane_of(setup, snapshot)
@@ -38,7 +48,8 @@ def writes_of_script(snapshot: Snapshot, script: Script, setup: Setup) -> Sequen
     empty_writes = [
         Stored(Version(workload), Version(workload)) for workload in workloads if workload
     ]
-    return [*empty_writes, *simulated.writes]
+    rights = (right for end in simulated.command_ends for right in rights_needed_by(end, snapshot))
+    return [*empty_writes, *simulated.writes], list(dict.fromkeys(rights))
 
 
 def writes_of_manifests(

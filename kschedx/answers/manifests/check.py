@@ -65,6 +65,7 @@ from kschedx.model.api.optional import QUEUE_LABEL
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.snapshot.snapshot import Snapshot, Source
 from kschedx.output.reports.check import Checked, CheckReport
+from kschedx.replay.apiserver.evidence import evidence_for
 
 
 def check(snapshot: Snapshot, change: ManifestChange, setup: Setup) -> CheckReport:
@@ -175,6 +176,7 @@ def _check_apply(  # noqa: PLR0913
         rolled_out=tuple(target.shown_name for target in applied.targets if _rolls_out(target)),
         seem_unchanged=plan.seem_unchanged,
         assumptions=(*assumptions_of(plan.sync.writes.values(), (), snapshot), *unread_configs),
+        writes=evidence_for(plan.sync.writes.values()),
         in_base=len(known),
         known=known,
     )

@@ -19,6 +19,7 @@ from kschedx.findings.rules import with_verdict_of_warning
 from kschedx.findings.settings import CheckSettings
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.output.reports.check import Checked, CheckReport, Coverage
+from kschedx.replay.apiserver.evidence import WriteEvidence
 
 
 class CheckedApply(Record):
@@ -40,6 +41,7 @@ class CheckedApply(Record):
     in_base: int
     known: tuple[str, ...]
     is_audit: bool = False
+    writes: tuple[WriteEvidence, ...] = ()
 
     @classmethod
     def across(cls, applies: Sequence[CheckedApply]) -> CheckedApply:
@@ -54,6 +56,7 @@ class CheckedApply(Record):
             rolled_out=distinct(each.rolled_out for each in applies),
             seem_unchanged=distinct(each.seem_unchanged for each in applies),
             assumptions=distinct(each.assumptions for each in applies),
+            writes=distinct(each.writes for each in applies),
             in_base=sum(each.in_base for each in applies),
             known=distinct(each.known for each in applies),
         )
@@ -161,6 +164,7 @@ def check_report(result: CheckResult, settings: CheckSettings) -> CheckReport:
         outcome=apply.outcome,
         strictness=settings.fail_on,
         assumptions=apply.assumptions,
+        writes=apply.writes,
         accepted=result.accepted,
         accepted_doubts=result.accepted_doubts,
         in_base=apply.in_base,

@@ -21,6 +21,7 @@ from kschedx.changes.deploy.kind_roles import KindRole, role_of_write
 from kschedx.changes.deploy.treatments import Treatment, treatment_at
 from kschedx.changes.verdicts.doubt_subject import Uncertainty
 from kschedx.changes.verdicts.risk import Doubt, DoubtCode
+from kschedx.model.api.release import Release
 from kschedx.model.api.schema import Schema
 from kschedx.model.api.validation import InvalidField, format_path
 from kschedx.model.api.workloads.workload import Workload
@@ -35,6 +36,7 @@ from kschedx.replay.apiserver.merging.differences import FieldChange, difference
 from kschedx.replay.apiserver.objects.named import RequestedObject
 from kschedx.replay.apiserver.objects.version import NO_VERSION, Version
 from kschedx.replay.apiserver.validation.fields import SchemaCheck
+from kschedx.replay.apiserver.validation.immutable_fields import fixed_fields_among
 from kschedx.replay.apiserver.validation.refusals import as_invalid
 from kschedx.replay.apiserver.write import Stored, Validation, Write, schema_in
 
@@ -231,7 +233,7 @@ def _doubt_code_for(name: ObjectName) -> DoubtCode:
 
 
 def write_for_unread_object(
-    named: RequestedObject, verb: str, patch: Any, keys: Sequence[str]
+    named: RequestedObject, verb: str, patch: Any, keys: Sequence[str], release: Release
 ) -> Write:
     """Return the write for a kubectl command that edits an object which kschedx has not read.
 
@@ -250,6 +252,7 @@ def write_for_unread_object(
         changes = tuple(FieldChange(("metadata", field, key), None, new=True) for key in keys)
     else:  # a verb such as `scale`
         changes = (FieldChange(("spec",), None, new=True),)
+    problems += tuple(fixed_fields_among(changes, named, release))
     before = Version(unknown=Unknown(named.object_name.kind, Gap.NOT_REQUESTED))
     write = Stored(before, NO_VERSION, named, Validation(problems), compute_changes=lambda: changes)
     return write.unless_refused()

@@ -16,12 +16,12 @@ from collections.abc import Callable, Iterator, Sequence
 
 from kschedx.base.errors import KschedxError
 from kschedx.base.record import Record, replace
-from kschedx.changes.deploy.errors import UndecidedError
+from kschedx.changes.deploy.errors import UndecidedError, UnreadableError, with_line_number
 from kschedx.changes.deploy.kind_roles import KindRole, role_in_script
 from kschedx.changes.deploy.kubectl.default_flags import DefaultFlags
 from kschedx.changes.deploy.request import Request
 from kschedx.changes.deploy.script_server import ScriptServer
-from kschedx.changes.deploy.selection import Selection
+from kschedx.changes.deploy.selection import Selection, with_served_kind
 from kschedx.changes.scenarios.drain.kubectl import DrainOptions
 from kschedx.changes.scenarios.missing_input import how_to_save_rows, unread_namespace_rows
 from kschedx.changes.verdicts.doubt_subject import Uncertainty
@@ -104,11 +104,16 @@ class Command(Record, kw_only=True):
     def send(self, server: ScriptServer) -> Request:
         """Make the command's changes in the server, and return them with the server's refusals."""
         request = Request()
-        to_send = [
-            named
-            for named in self.selection.requested_objects
-            if not self._is_left_out(named, server)
-        ]
+        server.definitions.establish()
+        try:
+            objects = [with_served_kind(each, server) for each in self.selection.requested_objects]
+        except RefusedError as error:
+            return Request(refusals=[error])
+        except UnreadableError as error:
+            raise with_line_number(error, self.line) from None
+        to_send = [named for named in objects if not self._is_left_out(named, server)]
+        if self.may_change_cluster and not self.is_deletion:
+            server.fetch(self._with_namespace(named, server) for named in to_send)
         for named in to_send:
             is_node = named.kind.name == Node.kind_name
             if is_node and (self.may_change_cluster or server.snapshot.has_unread_nodes):

@@ -1,6 +1,8 @@
 """`EditObjects`: the command of a script that edits existing objects, as `kubectl patch` does."""
 
+import copy
 from collections.abc import Sequence
+from typing import Any, Final
 
 from kschedx.changes.deploy.accounting import (
     FieldTreatments,
@@ -14,15 +16,27 @@ from kschedx.changes.deploy.kubectl.edits import Edit, RolloutEdit
 from kschedx.changes.deploy.node_pool_edits import only_widens_node_pool
 from kschedx.changes.deploy.request import Request
 from kschedx.changes.deploy.script_server import ScriptServer
+from kschedx.changes.deploy.write_manifests import note_link_end
 from kschedx.changes.verdicts.doubt_subject import Uncertainty
 from kschedx.changes.verdicts.risk import Doubt
 from kschedx.model.api.karpenter import NodePool
+from kschedx.model.api.meta import Object
 from kschedx.model.cluster.wording.references import ObjectName
+from kschedx.model.snapshot.admission.requirements import CONFIG_KINDS
 from kschedx.model.snapshot.kinds import Kind
 from kschedx.model.snapshot.snapshot import ConfigContents
 from kschedx.replay.apiserver.errors import Objection, RefusedError
+from kschedx.replay.apiserver.objects.documents import untyped_object_for
 from kschedx.replay.apiserver.objects.named import RequestedObject
-from kschedx.replay.apiserver.write import Write
+from kschedx.replay.apiserver.objects.version import Version
+from kschedx.replay.apiserver.write import Stored, Write
+
+_CONTENT_TYPES: Final = {
+    "json": "application/json-patch+json",
+    "merge": "application/merge-patch+json",
+    "strategic": "application/strategic-merge-patch+json",
+}
+"""The content type of a patch, by the value of kubectl's --type."""
 
 
 class EditObjects(ChangingCommand, kw_only=True):
@@ -33,12 +47,54 @@ class EditObjects(ChangingCommand, kw_only=True):
     """The name of the field manager, such as "kubectl-patch"."""
     patch: object = None
     """The body of `kubectl patch`; None for the other verbs."""
+    patch_type: str = "strategic"
     keys: Sequence[str] = ()
     """The keys that `kubectl label` or `kubectl annotate` writes or removes."""
 
     @property
     def simulates_operator_resources(self) -> bool:
         return True
+
+    def _send_object(self, named: RequestedObject, server: ScriptServer, request: Request) -> None:
+        named_here = self._with_namespace(named, server)
+        name = named_here.object_name
+        is_general = self.patch is not None or bool(self.keys)
+        if named.type or not (name.name and is_general) or name.kind in CONFIG_KINDS:
+            super()._send_object(named, server, request)
+        elif (stored := server.known.version_of_untyped(name)).document:
+            self._require_read_namespace(named, server, request)
+            self._edit_untyped(named_here, stored, server, request)
+        elif server.known.is_fetched_in_vain(name):
+            raise RefusedError(
+                f"no {name}", code="no-such-object", subject=Objection.NOT_FOUND.of(name)
+            )
+        else:
+            super()._send_object(named, server, request)
+
+    def _edit_untyped(
+        self, named: RequestedObject, stored: Version, server: ScriptServer, request: Request
+    ) -> None:
+        """Edit a known object of a kind that snapshots do not hold, such as a RoleBinding."""
+        name = named.object_name
+        server.written.add((name.kind, name.name))
+        item = untyped_object_for(name, stored.document)
+        document = server.corrected(name, self.edit(copy.deepcopy(stored.document), item, server))
+        write = request.require_accepted(
+            server.update_version(named, stored, document, self.manager)
+        )
+        server.edited.add(name)
+        note_link_end(write, request)
+        request.untracked_writes.append(write)
+        request.doubts.extend(FieldTreatments(write, server.initial).doubts())
+
+    def _as_patch(self, server: ScriptServer) -> tuple[str, Any] | None:
+        """Return the content type and the body that kubectl sends; None if they need the object."""
+        if self.patch is not None:
+            return _CONTENT_TYPES[self.patch_type], self.patch
+        if not self.keys:
+            return None
+        ((field, values),) = self.edit({}, Object(), server)["metadata"].items()
+        return _CONTENT_TYPES["merge"], {"metadata": {field: dict.fromkeys(self.keys) | values}}
 
     def _send_tracked(
         self, named: RequestedObject, kind: Kind, server: ScriptServer, request: Request
@@ -102,11 +158,12 @@ class EditObjects(ChangingCommand, kw_only=True):
         if widening := self._widening_of_node_pool(named, server):
             request.writes.append(request.require_accepted(widening))
             return
-        write = request.require_accepted(
-            write_for_unread_object(
-                self._with_namespace(named, server), self.verb, self.patch, self.keys
-            )
+        write = write_for_unread_object(
+            self._with_namespace(named, server), self.verb, self.patch, self.keys, server.release
         )
+        if isinstance(write, Stored) and (patch := self._as_patch(server)):
+            write = server.try_patch(write, patch, self.manager)
+        request.require_accepted(write)
         # A patch may remove a key of a ConfigMap or Secret that pods need.
         if role is KindRole.REFERRED_TO and self.patch is not None:
             address = self._address(named, server)

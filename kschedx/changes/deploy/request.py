@@ -102,6 +102,8 @@ class Request(Record):
 
     Like that update, their deletion is simulated after the script.
     """
+    release_record: Write | None = None
+    """The creation of the Secret or ConfigMap in which Helm stores a revision."""
     refused_writes: list[Refused] = field(default_factory=list)
     pods_given_config: list[str] = field(default_factory=list)
     """The keys of the pods that have waited for a ConfigMap, Secret or key which is written."""

@@ -11,8 +11,9 @@ from collections.abc import Iterator, Sequence
 from functools import cache
 from typing import Any, Final
 
+from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.nested_values import value_at
-from kschedx.base.record import Record
+from kschedx.base.record import Record, replace
 from kschedx.base.similar import closest_names, did_you_mean
 from kschedx.base.words import kind_spellings
 from kschedx.changes.deploy.errors import NoObjectError, UnreadableError
@@ -27,6 +28,7 @@ from kschedx.model.snapshot.other_objects import is_custom
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.apiserver.errors import Objection, RefusedError
 from kschedx.replay.apiserver.objects.named import OtherKind, RequestedObject, kind_of_manifest
+from kschedx.replay.apiserver.server import Server
 
 _SHORT_NAMES: Final = {
     "crd": "CustomResourceDefinition",
@@ -38,6 +40,7 @@ _SHORT_NAMES: Final = {
 """The short names of the built-in kinds that kschedx has no Python type for."""
 _SELECTABLE_FIELDS: Final = ("metadata.name", "metadata.namespace", "spec.nodeName", "status.phase")
 """The paths that kschedx supports in --field-selector."""
+_RESOURCE_NAME: Final = lazy_compile(r"[A-Za-z][-A-Za-z0-9.]{0,252}")
 _CATEGORIES: Final = {"all": "po rc svc ds deploy rs sts hpa cj jobs"}
 """The words that stand for several kinds, in the order in which kubectl goes through them."""
 
@@ -125,7 +128,7 @@ def _parse_objects(words: Sequence[str]) -> Iterator[RequestedObject]:
             kind, _, name = word.partition("/")
             if not name or "/" in name:
                 raise NoObjectError("write each object as KIND/NAME, and its namespace after -n")
-            yield RequestedObject(kind_named(kind), name)
+            yield RequestedObject(_kind_or_word(kind), name)
         return
     if not all(words):
         raise NoObjectError("a name is empty")
@@ -134,7 +137,7 @@ def _parse_objects(words: Sequence[str]) -> Iterator[RequestedObject]:
         kinds = _CATEGORIES[word].split() if word in _CATEGORIES else [word]
         for kind in kinds:
             for name in names:
-                yield RequestedObject(kind_named(kind), name)
+                yield RequestedObject(_kind_or_word(kind), name)
 
 
 def _parse_field_selector(text: str) -> Iterator[tuple[str, bool, str]]:
@@ -159,6 +162,48 @@ def _built_in_kinds() -> dict[str, str]:
     return kind_by_spelling
 
 
+def _kind_or_word(word: str) -> Kind | OtherKind:
+    """Return the kind for a word. `with_served_kind` later finds what only the cluster knows."""
+    try:
+        return kind_named(word)
+    except UnreadableError:
+        if not _RESOURCE_NAME.fullmatch(word):
+            raise
+        return OtherKind(word, is_custom=True)
+
+
+def _is_mere_word(named: RequestedObject) -> bool:
+    """Return whether a kind is named without its group, so that only the cluster may know it."""
+    is_custom = isinstance(named.kind, OtherKind) and named.kind.is_custom and not named.manifest
+    return is_custom and "." not in named.kind.name.partition(".")[2]
+
+
+def names_unknown_kind(selection: Selection) -> bool:
+    """Return whether a command has a kind that only the cluster may know."""
+    return any(map(_is_mere_word, selection.requested_objects))
+
+
+def with_served_kind(named: RequestedObject, server: Server) -> RequestedObject:
+    """Return `named` with the custom kind that its word, such as "cert", means in the cluster.
+
+    Raises RefusedError if the cluster does not serve the kind, or UnreadableError if the word means
+    nothing that is known.
+    """
+    word = named.kind.name
+    if named.manifest or not named.kind.is_custom or isinstance(named.kind, Kind):
+        return named
+    if served := next(server.definitions.kinds_named(word), None):
+        return replace(named, kind=kind_of_manifest(served.api_version, served.kind))
+    if _is_mere_word(named):
+        # The word may be the value of a variable, so only a misspelt kind is shown.
+        raise _unknown_kind_error(word, word if _similar_kinds(word) else "a word of the command")
+    if server.definitions.lacks_group(word.partition(".")[2]):
+        raise RefusedError(
+            f"the cluster does not serve {word}", subject=Objection.NOT_SERVED.of(word)
+        )
+    return named
+
+
 def kind_named(word: str) -> Kind | OtherKind:
     """Return the kind that a word such as "deploy" or "kafkas.strimzi.io" means to kubectl.
 
@@ -180,10 +225,18 @@ def kind_named(word: str) -> Kind | OtherKind:
         long_name = SHORT_NAMES.get(name, name)
         if known_group := group_of_owner(long_name):
             return OtherKind(f"{long_name}.{known_group}", is_custom=True)
+    raise _unknown_kind_error(word, safe_to_show(word))
+
+
+def _similar_kinds(word: str) -> list[str]:
     spellings = [spelling for known in ALL for spelling in (known.plural, *known.short_names)]
-    similar = closest_names(name, spellings, 1)
-    hint = did_you_mean(similar) or "write a custom kind with its group, as in kafkas.strimzi.io"
-    raise UnreadableError(f"{safe_to_show(word)} is not a kind that kschedx knows", hint)
+    return closest_names(word.lower().partition(".")[0], spellings, 1)
+
+
+def _unknown_kind_error(word: str, shown: str) -> UnreadableError:
+    hint = did_you_mean(_similar_kinds(word))
+    hint = hint or "write a custom kind with its group, as in kafkas.strimzi.io"
+    return UnreadableError(f"{shown} is not a kind that kschedx knows", hint)
 
 
 def objects_in_document(value: Any) -> Iterator[RequestedObject]:

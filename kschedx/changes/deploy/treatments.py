@@ -59,7 +59,7 @@ FIELDS: Final[Mapping[str, Mapping[str, Treatment]]] = {
         "overhead podNetwork preemptionPolicy priority priorityClassName readinessGates "
         "resourceClaims resources restartPolicy runtimeClassName schedulerName schedulingGates "
         "schedulingGroup serviceAccount serviceAccountName terminationGracePeriodSeconds "
-        "tolerations topologySpreadConstraints volumes",
+        "tolerations topologySpreadConstraints volumes workloadRef",
         assumed="activeDeadlineSeconds automountServiceAccountToken dnsConfig dnsPolicy "
         "enableServiceLinks hostAliases hostIPC hostPID hostUsers hostname hostnameOverride "
         "imagePullSecrets securityContext setHostnameAsFQDN shareProcessNamespace subdomain",

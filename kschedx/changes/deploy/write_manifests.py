@@ -138,7 +138,7 @@ class WriteManifests(ChangingCommand, kw_only=True):
             request.writes.append(write)
         else:
             request.untracked_writes.append(write)
-            _note_link_end(write, request)
+            note_link_end(write, request)
             self._note_config_contents(write, role, server, request)
 
     def _write(self, named: RequestedObject, server: ScriptServer) -> Write:
@@ -193,7 +193,7 @@ class WriteManifests(ChangingCommand, kw_only=True):
             yield from count_against_quotas(write, server.snapshot, request.new_configs)
 
 
-def _note_link_end(write: Write, request: Request) -> None:
+def note_link_end(write: Write, request: Request) -> None:
     """Note the typed form of a written object, if its kind is one of `LINK_ENDS`."""
     if write.name.kind in LINK_END_BY_NAME:
         from kschedx.changes.deploy.link_ends import typed_link_end

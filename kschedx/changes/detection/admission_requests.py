@@ -2,7 +2,7 @@
 
 A new image of a Deployment is three requests: the update of the Deployment, and the creations of a
 ReplicaSet and of pods. A policy may be bound to any of them, and finds the image at another path in
-a pod. What a request shares with the running workload is taken to be admitted again.
+a pod. A StatefulSet also creates claims, and a drain sends evictions.
 """
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
@@ -12,15 +12,18 @@ from kschedx.base.addresses import hide_in_addresses
 from kschedx.base.nested_values import Address, is_list_segment, value_at
 from kschedx.base.record import Record, replace
 from kschedx.base.words import kind_spellings
+from kschedx.changes.deploy.accounting import without_api_group
 from kschedx.input.redact.pseudonyms import split_image
 from kschedx.model.api.meta import Object
 from kschedx.model.api.schema import Value
 from kschedx.model.api.webhooks import AdmissionRequest
 from kschedx.model.api.workloads.workload import PodOwner, Workload
 from kschedx.model.cel.policy_reads import Depth, FieldRead, Steps
+from kschedx.model.cluster.workloads.ownership import replicas_of, templates_of
 from kschedx.model.snapshot.admission.pod_security import traits_of
 from kschedx.model.snapshot.allow_list import saved_part_of_path
 from kschedx.model.snapshot.snapshot import Snapshot
+from kschedx.replay.apiserver.dry_runs.bodies import created_document
 from kschedx.replay.apiserver.merging.differences import FieldChange, differences
 from kschedx.replay.apiserver.objects.documents import containers_in, metadata_of
 from kschedx.replay.apiserver.objects.named import RequestedObject
@@ -36,6 +39,7 @@ _FIELDS_IN_TRAITS: Final = (_SECURITY_FIELDS - {"securityContext"}) | {
     "runAsNonRoot",
 }
 """The fields whose change a snapshot file shows, as it has the traits of Pod Security."""
+_CLAIMS: Final = "persistentvolumeclaims"
 _DEFAULT_REGISTRY: Final = "docker.io"
 
 
@@ -69,7 +73,51 @@ class SeenRequest(Record):
     @property
     def is_between_workload_and_pods(self) -> bool:
         """Whether this creates the ReplicaSet of a Deployment, or the Job of a CronJob."""
-        return self.is_by_controller and "pods" not in self.request.resources
+        return self.is_by_controller and {"pods", _CLAIMS}.isdisjoint(self.request.resources)
+
+    @property
+    def is_answered(self) -> bool:
+        """Whether a dry run has settled the request, or has led to a doubt of its own."""
+        result = self.write.dry_run
+        if result.doubt or result.confirmed_pod_refusal:
+            return True
+        new = self.write.after.typed_object
+        has_several_pods = isinstance(new, Workload) and len(new.templates) > 1  # none is sent
+        is_pod_open = self.is_by_controller and (result.is_pod_untested or has_several_pods)
+        return result.is_accepted and not is_pod_open
+
+    @property
+    def is_eviction(self) -> bool:
+        return self.request.subresource == "eviction"
+
+    @property
+    def subject(self) -> str:
+        """Words for what is requested, such as "the pods of Deployment shop/web"."""
+        name = without_api_group(self.write.name)
+        if self.is_eviction:
+            return f"the evictions of the pods of {name}"
+        if self.is_by_controller:
+            return f"the {min(self.request.resources)} of {name}"
+        return str(name) if name.name else f"the {name.kind} objects"  # as with --all
+
+    @property
+    def requested_document(self) -> Value | None:
+        """The object in the request, without the server's defaults; None if it is not known."""
+        after = self.write.after
+        request = self.request
+        if self.is_eviction:
+            metadata = {"namespace": request.namespace}
+            return {"apiVersion": "policy/v1", "kind": "Eviction", "metadata": metadata}
+        if request.subresource:
+            spec = {"replicas": value_at(after.document, "spec.replicas")}
+            metadata = {"name": request.name, "namespace": request.namespace}
+            scale = {"apiVersion": "autoscaling/v1", "kind": "Scale", "metadata": metadata}
+            return scale | {"spec": spec} if spec["replicas"] else None  # the server leaves out 0
+        if after.known_fields is not Knowledge.WHOLE:
+            return None
+        if not self.is_by_controller:
+            return after.document
+        return created_document(after.document, min(request.resources), request.namespace)
 
     @property
     def changes(self) -> list[FieldChange]:
@@ -81,7 +129,11 @@ class SeenRequest(Record):
         """Return the name of a changed field that is among `reads`; empty if there is none."""
         reads = [FieldRead((*self.root, *read.steps), read.depth) for read in reads]
         for change in self.changes:
-            if not is_new_tag(change) and self._is_read(change, reads):
+            # A new tag leaves the start of an image as it is.
+            relevant = [
+                each for each in reads if not (each.depth is Depth.PREFIX and is_new_tag(change))
+            ]
+            if self._is_read(change, relevant):
                 return _name_of(self._changed_steps(change))
         if self.has_new_traits and not self.write.is_fully_compared:
             names = (step for read in reads for step in read.steps if step in _SECURITY_FIELDS)
@@ -106,7 +158,9 @@ class SeenRequest(Record):
             if read.steps[: len(changed)] == changed:
                 return True
             is_inside = changed[: len(read.steps)] == read.steps
-            if is_inside and (read.depth is Depth.VALUE or self._has_other_shape(read)):
+            if is_inside and (
+                read.depth in (Depth.VALUE, Depth.PREFIX) or self._has_other_shape(read)
+            ):
                 return True
         return False
 
@@ -181,6 +235,7 @@ def requests_of(
         return
     if is_scale:  # a Scale object has no labels
         yield SeenRequest(write, request._replace(subresource="scale"), [{}])
+        yield from creations_for(SeenRequest(write, request, []))
         return
 
     if named.earlier_run and named.manifest and old is None:
@@ -195,15 +250,31 @@ def requests_of(
     # An object of a kind that snapshots do not hold may or may not exist.
     if not own.is_new or (new is None and not is_creation):
         yield own
+    yield from creations_for(own)
+
+
+def creations_for(own: SeenRequest, *, replaces_pods: bool = False) -> Iterator[SeenRequest]:
+    """Yield what controllers create after a write, or with `replaces_pods` also without one."""
+    write = own.write
+    old = write.before.typed_object
+    new = write.after.typed_object
     if not isinstance(new, PodOwner):
         return
     owners = (each for each in (new, old) if isinstance(each, PodOwner))
     pod_labels = [owner.template.metadata.labels for owner in owners]
-    for group, resource, root in _created_for(new):
-        creation = AdmissionRequest("CREATE", group, [resource], name.namespace)
-        yield replace(
-            own, request=creation, label_sets=pod_labels, root=root, is_by_controller=True
+    has_more_pods = old is None or replicas_of(new) > replicas_of(old)
+    for group, resource, root in _created_for(new, has_more_pods=has_more_pods):
+        creation = AdmissionRequest("CREATE", group, [resource], write.name.namespace)
+        label_sets = pod_labels
+        if resource == _CLAIMS and isinstance(new, Workload):
+            label_sets = [{**new.claim_templates[0].metadata.labels, **pod_labels[0]}]
+        seen = replace(
+            own, request=creation, label_sets=label_sets, root=root, is_by_controller=True
         )
+        has_new_template = old is None or templates_of(old) != templates_of(new)
+        may_change = has_new_template or not write.is_fully_compared or (root and seen.changes)
+        if may_change or (resource != "replicasets" and (has_more_pods or replaces_pods)):
+            yield seen
 
 
 def _as_change_of_earlier_run(write: Write, earlier: Value, manifest: Value) -> Write:
@@ -213,13 +284,15 @@ def _as_change_of_earlier_run(write: Write, earlier: Value, manifest: Value) -> 
     return replace(write, before=before, compute_changes=lambda: changes, is_fully_compared=True)
 
 
-def _created_for(owner: PodOwner) -> Iterator[_Created]:
+def _created_for(owner: PodOwner, *, has_more_pods: bool) -> Iterator[_Created]:
     if owner.runs_on_schedule:
         yield _Created("batch", "jobs", ("spec", "jobTemplate"))
         yield _Created("", "pods", ("spec", "jobTemplate", "spec", "template"))
     elif isinstance(owner, Workload):
         if owner.uses_replica_sets:
             yield _Created("apps", "replicasets", ())
+        if owner.claim_templates and has_more_pods:
+            yield _Created("", _CLAIMS, ("spec", "volumeClaimTemplates"))
         for path in owner.template_paths:
             yield _Created("", "pods", ("spec", *path))
 

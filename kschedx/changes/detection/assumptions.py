@@ -8,7 +8,7 @@ never become Ready, which follows from the workload's update strategy.
 from collections.abc import Collection, Iterable, Mapping
 from typing import Final
 
-from kschedx.base.words import format_count, inflect
+from kschedx.base.words import format_count, inflect, join_few_names
 from kschedx.changes.deploy.accounting import FieldTreatments, without_api_group
 from kschedx.changes.deploy.treatments import Treatment
 from kschedx.changes.verdicts.assumption import STAYS_DOWN, Assumption
@@ -25,6 +25,7 @@ from kschedx.model.cluster.workloads.rollbacks import returns_to_running_revisio
 from kschedx.model.snapshot.admission.start_settings import start_settings_of
 from kschedx.model.snapshot.kinds import APPLIED_WORKLOADS
 from kschedx.model.snapshot.snapshot import Snapshot, key_of
+from kschedx.replay.apiserver.evidence import Evidence, evidence_for
 from kschedx.replay.apiserver.merging.differences import FieldChange
 from kschedx.replay.apiserver.write import Refused, Stored, Write
 
@@ -67,6 +68,7 @@ def assumptions_of(
         )
         if assumption.images or assumption.fields:
             assumptions.append(assumption)
+    assumptions += _assumptions_on_values(writes)
     if any(write.name.kind in _ENDS_OF_INGRESS and not write.is_unchanged for write in writes):
         from kschedx.changes.detection.links.lenient_ports import assumptions_on_ingresses
 
@@ -75,6 +77,20 @@ def assumptions_of(
     if not any(_gets_new_pods(old, new, before) for old, new in versions.values()):
         assumptions += _assumptions_on_admission(writes, before)
     return tuple(assumptions)
+
+
+def _assumptions_on_values(writes: Iterable[Write]) -> list[Assumption]:
+    """Return one assumption for the custom resources that no definition has validated."""
+    names = [
+        without_api_group(each.object)
+        for each in evidence_for(writes)
+        if each.evidence is Evidence.STORED_OBJECT
+    ]
+    if not names:
+        return []
+    objects = join_few_names(list(map(str, names)))
+    reliance = f"the API server accepts the new values of {objects}, which were not validated"
+    return [Assumption(names[0], reliance=reliance)]
 
 
 def _gets_new_pods(old: Object | None, new: Object, before: Snapshot) -> bool:

@@ -16,6 +16,7 @@ from kschedx.changes.detection.other_times import OTHER_TIMES_ROW
 from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.scenarios.drain.failing_workloads import already_failing_workloads
 from kschedx.changes.scenarios.summary import OTHER_ORDER_ROW, Summary, already_failing_rows
+from kschedx.changes.verdicts.origin import ABOUT_ADMISSION
 from kschedx.changes.verdicts.risk import DRAIN, RiskCode, origin_of
 from kschedx.model.api.core import Service
 from kschedx.model.cluster.workloads.ownership import Owner, pods_by_owner
@@ -100,7 +101,7 @@ def _notes(result: ChangeResult) -> Iterator[str]:
     yield from dict.fromkeys(note for command in commands for note in command.end.request.notes)
     # All commands of a script share one `simulated_script`.
     deletes = bool(commands and commands[0].simulated_script.deletes)
-    if result.before.dry_run_answers is not None:
+    if result.before.dry_run_answers is not None or result.before.server_review:
         from kschedx.changes.detection.dry_runs import dry_run_notes
 
         yield from dry_run_notes(result.writes, result.before, deletes=deletes)
@@ -120,6 +121,8 @@ def outlook_of(result: ChangeResult, before: Snapshot | None = None) -> str:
     risks = result.assessment.risks
     if risks and risks[0].code is RiskCode.UNDONE:
         return ""  # a controller takes the change back, so the simulated state does not last
+    if risks and risks[0].origin and risks[0].origin.about == ABOUT_ADMISSION:
+        return ""  # the simulation takes policies and webhooks to accept all
     if risks and risks[0].code is RiskCode.BROKEN_LINK and origin_of(risks[0]).outlook:
         return origin_of(risks[0]).outlook  # the simulation takes every probe to succeed
     # For a held rollout, a Harm row already says after how many pods it stops.

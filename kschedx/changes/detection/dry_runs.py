@@ -1,9 +1,7 @@
 """Writes the notes of an answer on its dry runs, which policies and webhooks have seen.
 
-With --dry-run=server, kschedx tries the writes on the real API server. The notes then repeat the
-server's warnings, and say what the dry runs did not test.
-
-A snapshot's `dry_run_answers` is None without that option.
+The notes repeat the server's warnings, and say which dry runs were not sent or got no answer. With
+--dry-run=server, they also say what was not tested.
 """
 
 from collections.abc import Iterator, Mapping, Sequence
@@ -25,6 +23,9 @@ def dry_run_notes(writes: Sequence[Write], cluster: Snapshot, *, deletes: bool) 
 
     `deletes` says whether the change deletes anything, which no dry run tests.
     """
+    review = cluster.server_review
+    if review and review.why_unsent:
+        yield review.why_unsent
     if cluster.dry_run_answers is None:
         return
     warnings = (
@@ -35,6 +36,10 @@ def dry_run_notes(writes: Sequence[Write], cluster: Snapshot, *, deletes: bool) 
     )
     for name, text in islice(warnings, _MAX_WARNINGS):
         yield f'for {without_api_group(name)}, the API server warns "{text}"'
+
+    if review and review.is_default:
+        yield from _notes_on_default_dry_run(writes, cluster)
+        return
 
     # For each object, a clause on why the server refuses its pods; empty if it does not.
     pod_refusals = {write.name: write.dry_run.confirmed_pod_refusal for write in writes}
@@ -49,6 +54,24 @@ def dry_run_notes(writes: Sequence[Write], cluster: Snapshot, *, deletes: bool) 
 
     if untested := _name_untested(writes, pod_refusals, deletes=deletes):
         yield f"no dry run has tested {join_few_names(untested)}, so a policy may still refuse that"
+
+
+def _notes_on_default_dry_run(writes: Sequence[Write], cluster: Snapshot) -> Iterator[str]:
+    """Yield a note on a write without an answer, and one on the objects that are never sent."""
+    unanswered = (write for write in writes if write.dry_run.why_unanswered)
+    for write in islice(unanswered, 1):
+        name = without_api_group(write.name)
+        yield f"no dry run has tested {name}: {write.dry_run.why_unanswered}"
+    unsent = (
+        write.name
+        for write in writes
+        if isinstance(write, Stored) and not (write.is_unchanged or write.dry_run.is_accepted)
+        if write.name.kind == "Secret"
+        or cluster.lacks_namespace(write.name.namespace)
+        or (write.requested_object and write.requested_object.facts.gap)
+    )
+    if names := [str(without_api_group(name)) for name in dict.fromkeys(unsent)]:
+        yield f"no dry run has tested {join_few_names(names)}, which the server may refuse"
 
 
 def _name_untested(

@@ -37,6 +37,7 @@ from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.cluster.workloads.ownership import Owner
 from kschedx.model.ecosystem.deploy_tools import DeployTool
 from kschedx.model.snapshot.snapshot import Snapshot
+from kschedx.replay.apiserver.evidence import evidence_for
 from kschedx.replay.apiserver.write import Write
 from kschedx.replay.simulate.control_plane import ControlPlane
 from kschedx.replay.simulate.effect import BARE_POD, Effect
@@ -454,7 +455,11 @@ class ChangeResult(Record, dict=True):
         from kschedx.changes.detection.assumptions import assumptions_of
 
         assumptions = assumptions_of(self.writes, rolled_out, self.before)
-        return replace(assessment, assumptions=(*assumptions, *self.unread_configs))
+        return replace(
+            assessment,
+            assumptions=(*assumptions, *self.unread_configs),
+            writes=evidence_for(self.writes),
+        )
 
 
 Detector = Callable[[ChangeResult], Iterable[Issue]]

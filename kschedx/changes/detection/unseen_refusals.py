@@ -7,19 +7,17 @@ For example, a manifest states a `resourceVersion`, and the stored object was no
 from collections.abc import Iterator, Sequence
 from typing import Final
 
-from kschedx.base.nested_values import mappings_in_list, text_at, value_at
+from kschedx.base.nested_values import text_at
 from kschedx.base.words import join_names
 from kschedx.changes.deploy.accounting import without_api_group
 from kschedx.changes.verdicts.origin import RiskOrigin
 from kschedx.changes.verdicts.risk import Doubt, DoubtCode
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.schema import Value
-from kschedx.model.snapshot.other_objects import is_custom
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.apiserver.objects.version import Knowledge
 from kschedx.replay.apiserver.write import Stored, Write
 
-_DEFINITION: Final = "CustomResourceDefinition"
 _RESOURCE_VERSION: Final = "metadata.resourceVersion"
 _UPDATABLE_POD_FIELDS: Final = frozenset(
     {
@@ -41,12 +39,10 @@ Upstream: pkg/apis/core/validation/validation.go, ValidatePodUpdate.
 def unseen_refusal_doubts(writes: Sequence[Write], cluster: Snapshot) -> Iterator[Doubt]:
     """Yield a doubt for each manifest that may be refused. `cluster` is as before the writes."""
     accepted = [write for write in writes if isinstance(write, Stored) and _manifest_of(write)]
-    definitions = _definitions(accepted, cluster)
     for write in accepted:
-        if write.dry_run.is_accepted and write.name.kind not in definitions:
+        if write.dry_run.is_accepted:
             continue
         reasons = {
-            "served version": _unserved_version(write, definitions),
             "resourceVersion": _uncompared_version(write, cluster),
             "fixed fields": _fixed_pod_fields(write),
         }
@@ -60,29 +56,6 @@ def unseen_refusal_doubts(writes: Sequence[Write], cluster: Snapshot) -> Iterato
 def _manifest_of(write: Write) -> Value:
     manifest = write.requested_object and write.requested_object.manifest
     return dict(manifest or {})
-
-
-def _definitions(writes: Sequence[Write], cluster: Snapshot) -> dict[str, Value]:
-    """Return the CustomResourceDefinitions of the dump and of the change, by "KIND.GROUP"."""
-    if not any(is_custom(text_at(_manifest_of(write), "apiVersion")) for write in writes):
-        return {}
-    stored = (key for key in cluster.untyped_objects if key[0] == _DEFINITION)
-    documents = [cluster.untyped_object(*key) or {} for key in stored]
-    documents += (_manifest_of(write) for write in writes if write.name.kind == _DEFINITION)
-    return {
-        f"{text_at(document, 'spec.names.kind')}.{text_at(document, 'spec.group')}": document
-        for document in documents
-    }
-
-
-def _unserved_version(write: Write, definitions: dict[str, Value]) -> str:
-    """Return a clause if the definition of a custom kind does not serve the manifest's version."""
-    versions = mappings_in_list(value_at(definitions.get(write.name.kind), "spec.versions"))
-    served = [text_at(version, "name") for version in versions if version.get("served")]
-    version = text_at(_manifest_of(write), "apiVersion").rpartition("/")[2]
-    if not served or version in served:
-        return ""
-    return f"its {_DEFINITION} serves {join_names(served)}, and not {version}"
 
 
 def _uncompared_version(write: Write, cluster: Snapshot) -> str:

@@ -24,6 +24,7 @@ from kschedx.base.words import (
     join_all,
 )
 from kschedx.changes.verdicts.assumption import Assumption, assumption_rows
+from kschedx.changes.verdicts.evidence_rows import evidence_rows
 from kschedx.changes.verdicts.risk import (
     Doubt,
     DoubtCode,
@@ -43,6 +44,7 @@ from kschedx.changes.verdicts.same_risk import (
 )
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.cluster.workloads.ownership import Owner
+from kschedx.replay.apiserver.evidence import WriteEvidence
 from kschedx.replay.simulate.effect import Effect
 from kschedx.replay.simulate.events import Disruption
 from kschedx.rows.effects import EffectTable, effect_table
@@ -76,6 +78,8 @@ class Assessment(Record):
     """Further doubts, which the answer leaves out because they read like one of `doubts`."""
     unlisted_refusals: tuple[Risk, ...] = ()
     """The further refused fields of a workload. Of all its refusals, `risks` has only the first."""
+    writes: tuple[WriteEvidence, ...] = ()
+    """What shows that the API server accepts each write."""
 
     @classmethod
     def of(cls, risks: Iterable[Risk], doubts: Iterable[Doubt] = ()) -> Self:
@@ -112,7 +116,8 @@ class Assessment(Record):
         """Combine the assessments of several changes."""
         combined = cls.of_issues([issue for part in parts for issue in part.all_issues])
         assumptions = dict.fromkeys(assumption for part in parts for assumption in part.assumptions)
-        return replace(combined, assumptions=tuple(assumptions))
+        writes = dict.fromkeys(write for part in parts for write in part.writes)
+        return replace(combined, assumptions=tuple(assumptions), writes=tuple(writes))
 
     @property
     def verdict(self) -> Verdict:
@@ -277,6 +282,7 @@ class Assessment(Record):
             is_denied = bool(self.risks) and self.risks[0].code is RiskCode.BROKEN_LINK
             for row in assumption_rows(self.assumptions):
                 yield row.as_detail() if is_denied else row
+            yield from evidence_rows(self.writes)
 
     def check_rows(self) -> list[Row]:
         """Return only the Check rows, which tell the user how to settle the doubts.

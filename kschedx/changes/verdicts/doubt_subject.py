@@ -46,6 +46,7 @@ class Uncertainty(Enum):
     # Why a write may be refused.
     INVALID_FIELD = auto()
     CONFLICT = auto()
+    MISSING_RIGHT = auto()
     NODE_PORT = auto()
     QUOTA = auto()
     POD_SECURITY = auto()

@@ -110,6 +110,8 @@ class DoubtCode(StrEnum):
     """A snapshot does not show a release as Helm has stored it."""
     MAY_BE_REFUSED = "may-be-refused"
     """The API server may refuse a write, for a reason that cannot be read."""
+    NOT_VALIDATED = "not-validated"
+    """A custom resource was tested neither by a dry run nor against its definition."""
     REFERENCE = "reference"
     """New pods need a ConfigMap, a Secret or a key that may not exist."""
     MAY_NOT_START = "may-not-start"

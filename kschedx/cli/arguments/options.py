@@ -287,13 +287,15 @@ class ServerQueryOptions(NamedTuple):
     """
 
     dry_run: Annotated[
-        DryRunOption,
+        DryRunOption | None,
         cluster_option(
             "--dry-run",
             help="With server, send each changed object and one of its pods to the API server as "
-            "a dry run, which tests policies, webhooks and your rights.",
+            "a dry run, which tests policies, webhooks and your rights. With none, send nothing. "
+            "By default, only try sends its command's own requests, without Secrets and pods.",
+            show_default=False,
         ),
-    ] = DryRunOption.NONE
+    ] = None
     read_keys: Annotated[
         bool,
         cluster_option(
@@ -307,6 +309,11 @@ class ServerQueryOptions(NamedTuple):
     def is_server_dry_run(self) -> bool:
         return self.dry_run is DryRunOption.SERVER
 
+    @property
+    def asks_anything(self) -> bool:
+        """Whether an option asks for further requests."""
+        return self.is_server_dry_run or self.read_keys
+
     def refuse_together_with(self, others: Mapping[str, object]) -> None:
         """Raise UsageError if --dry-run=server or --read-keys is used with a conflicting option.
 
@@ -314,9 +321,21 @@ class ServerQueryOptions(NamedTuple):
         has not given that option.
         """
         conflicting = next((name for name, value in others.items() if value), None)
-        if conflicting and (self.is_server_dry_run or self.read_keys):
+        if conflicting and self.asks_anything:
             option = "--dry-run=server" if self.is_server_dry_run else "--read-keys"
             raise UsageError("options-contradict", f"{option} cannot be used with {conflicting}")
+
+
+DefinitionPaths = Annotated[
+    list[str] | None,
+    cluster_option(
+        "--definitions",
+        metavar="PATH",
+        help="A file or folder with the CustomResourceDefinitions against which custom resources "
+        "are validated, if the input lacks them. Repeatable.",
+        show_default=False,
+    ),
+]
 
 
 class AutoscalerOptions(NamedTuple):

@@ -28,6 +28,7 @@ from kschedx.cli.arguments.options import (
     ACCEPT_HELP,
     PRUNE_HELP,
     AutoscalerOptions,
+    DefinitionPaths,
     Details,
     Display,
     PageFormat,
@@ -253,6 +254,7 @@ def check(
     rendering: RenderingOptions,
     sources: Sources,
     asking: ServerQueryOptions,
+    definitions: DefinitionPaths = None,
     autoscaler: AutoscalerOptions,
     namespace: Annotated[
         str | None,
@@ -312,6 +314,7 @@ def check(
     refuse_stdin_twice([*paths, *(base or ()), *cluster_files])
     _refuse_contradictions(rendering, base, write_baseline)
     from kschedx.answers.manifests.check_result import check_report
+    from kschedx.base.record import replace
     from kschedx.cli.commands.check_run import CheckRun
     from kschedx.cli.commands.check_settings import (
         SettingsSource,
@@ -323,6 +326,7 @@ def check(
         settings = of_file.with_options(
             severity or (), disable or (), fail_on or (), baseline, node_loss=node_loss
         )
+        settings = replace(settings, definitions=(*settings.definitions, *(definitions or ())))
         return settings.excluding(exclude or ()).accepting(accept or ())
 
     settings_source = SettingsSource(config, no_config, with_options)

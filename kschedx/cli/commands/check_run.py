@@ -40,6 +40,7 @@ from kschedx.cli.sources.reading import (
     file_progress_bar,
     max_bytes,
     read_cluster_and_setup,
+    read_definitions,
     release_from_options,
     release_of_cluster,
 )
@@ -60,6 +61,7 @@ from kschedx.input.files.unrendered import (
 from kschedx.model.api.release import Release
 from kschedx.model.cluster.wording.printed_commands import pipe_into_check_command
 from kschedx.model.ecosystem.repository_tools import DEPENDENCY_FOLDERS
+from kschedx.model.snapshot.definition_files import DefinitionFiles
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.apiserver.validation.api_versions import refusal_if_not_served
 
@@ -328,6 +330,8 @@ class CheckRun(Record, dict=True):
         )
         from kschedx.input.repository.repository import Repository, RepositoryOptions
 
+        nearby = DefinitionFiles([(file.name, file.content) for file in files])
+        self._definitions["nearby_definitions"] = nearby
         values: list[Document] = []
         for path in rendering.values or ():
             if path not in self._values_files:
@@ -382,8 +386,7 @@ class CheckRun(Record, dict=True):
         say.
         """
         snapshot, setup = cluster or self._cluster_for(change, quiet=True)
-        # The options differ from their defaults with --dry-run=server or --read-keys.
-        if asks and self.asking != ServerQueryOptions():
+        if asks and self.asking.asks_anything:
             from kschedx.answers.any_change.written_objects import writes_of_manifests
 
             find_writes = partial(writes_of_manifests, change=change, setup=setup)
@@ -450,12 +453,21 @@ class CheckRun(Record, dict=True):
         """
         if not self.assumed_pool_size:
             self._named_namespaces.extend(change.namespaces)
-            return self._cluster
+            return self._with_definitions(*self._cluster)
         display = self.display._replace(quiet=True, verbose=False) if quiet else self.display
         assumed = assumed_cluster(change, nodes or self.assumed_pool_size)
-        return read_cluster_and_setup(
+        snapshot, setup = read_cluster_and_setup(
             self.sources, display, self.autoscaler, namespace=self._namespace, assumed=assumed
         )
+        return self._with_definitions(snapshot, setup)
+
+    @cached_property
+    def _definitions(self) -> dict[str, DefinitionFiles]:
+        """The files with definitions, by their fields in `Snapshot`. `_render` adds to this."""
+        return {"given_definitions": read_definitions(self.settings.definitions, self.sources)}
+
+    def _with_definitions(self, snapshot: Snapshot, setup: Setup) -> tuple[Snapshot, Setup]:
+        return replace(snapshot, **self._definitions), setup
 
     def _require_manifests(self, inputs: Sequence[Manifests]) -> None:
         """Raise KschedxError if there is nothing to check, so that a mistyped path does not pass.
@@ -537,4 +549,5 @@ def _has_refused_gitops_object(manifests: Manifests) -> bool:
     """Return whether Argo CD or Flux refuses an object, which is an answer without any workload."""
     from kschedx.findings.gitops_objects import gitops_findings  # slow, and rarely needed
 
-    return any(finding.lowered_severity is None for finding in gitops_findings(manifests))
+    findings = gitops_findings(manifests, Snapshot())
+    return any(finding.lowered_severity is None for finding in findings)

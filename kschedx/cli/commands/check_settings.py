@@ -59,6 +59,13 @@ class SettingsSource(Record):
         if settings.baseline is not None:
             # A path in the settings file is relative to that file.
             settings = replace(settings, baseline=str(Path(self.path).parent / settings.baseline))
+        # A pull request can edit the settings, and must not get a file of the machine read.
+        folders = Path.cwd().resolve(), Path(self.path).parent.resolve()
+        for path in settings.definitions:
+            if path == "-" or not any(map(Path(path).resolve().is_relative_to, folders)):
+                problem = f"{self.path}: check.definitions has {path}, outside the repository"
+                hint = "give it with --definitions"
+                raise KschedxError("wrong-settings", printable(problem), hint=hint)
         return self.with_options(settings)
 
 

@@ -25,6 +25,7 @@ from kschedx.cli.arguments.options import (
     Accept,
     AllNamespaces,
     AutoscalerOptions,
+    DefinitionPaths,
     Details,
     Display,
     FailOnOutcome,
@@ -50,6 +51,7 @@ from kschedx.cli.sources.reading import (
     file_progress_bar,
     max_bytes,
     read_cluster_and_setup,
+    read_definitions,
     refuse_stdin_twice,
 )
 from kschedx.cli.sources.required_input import RequiredInput
@@ -198,6 +200,7 @@ def simulate_upgrade(
     start_seconds: StartSeconds = 10,
     sources: Sources,
     asking: ServerQueryOptions,
+    definitions: DefinitionPaths = None,
     autoscaler: AutoscalerOptions,
     namespace: Namespace = None,
     all_namespaces: AllNamespaces = False,
@@ -307,6 +310,7 @@ def simulate_upgrade(
         from kschedx.base.record import replace  # it loads msgspec, which --help does not need
 
         change = replace(change, manifest_change=manifests)
+        snapshot = replace(snapshot, given_definitions=read_definitions(definitions or (), sources))
         # This contacts the API server only with --dry-run=server or --read-keys.
         snapshot = live.add_server_answers(
             asking,

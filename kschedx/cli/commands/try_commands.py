@@ -18,6 +18,7 @@ from kschedx.cli.arguments.completion import complete_namespace, complete_try_co
 from kschedx.cli.arguments.options import (
     Accept,
     AutoscalerOptions,
+    DefinitionPaths,
     Details,
     Display,
     FailOnOutcome,
@@ -38,7 +39,12 @@ from kschedx.cli.printing.simulation_output import (
     parse_timing,
 )
 from kschedx.cli.sources.live_cluster import LiveCluster
-from kschedx.cli.sources.reading import max_bytes, read_cluster_and_setup, refuse_stdin_twice
+from kschedx.cli.sources.reading import (
+    max_bytes,
+    read_cluster_and_setup,
+    read_definitions,
+    refuse_stdin_twice,
+)
 from kschedx.cli.sources.required_input import RequiredInput
 from kschedx.cli.sources.script_programs import ScriptPrograms
 
@@ -79,6 +85,7 @@ def try_commands(
     fix: FixNumber = None,
     sources: Sources,
     asking: ServerQueryOptions,
+    definitions: DefinitionPaths = None,
     autoscaler: AutoscalerOptions,
     namespace: Annotated[
         str | None,
@@ -96,8 +103,9 @@ def try_commands(
 
     Reads kubectl's apply, create, replace, patch, set, scale, autoscale, expose, label, annotate,
     taint, cordon, uncordon, drain, delete, rollout and wait, Helm's install, upgrade, rollback and
-    uninstall, and sleep. It simulates what follows, and changes nothing. Its own options come
-    before the word kubectl or helm. Exits with code 1 if the change gets stuck.
+    uninstall, and sleep. It simulates what follows, and changes nothing. If you may write, it sends
+    the command's requests to a live cluster as a dry run. Its own options come before the word
+    kubectl or helm. Exits with code 1 if the change gets stuck.
 
     A script may use variables, for, &&, || true, $(date), and kubectl get in $(...) or before
     xargs. If any lines cannot be read, it lists them and simulates nothing.
@@ -132,17 +140,22 @@ def try_commands(
         live=live,
         writes=True,
     )
-    from kschedx.answers.any_change.script import try_script
-    from kschedx.answers.any_change.written_objects import writes_of_script
-    from kschedx.answers.rollouts.upgrade import UpgradeOptions
+    from kschedx.answers.any_change.written_objects import requests_of_script
     from kschedx.base.record import replace
+
+    snapshot = replace(
+        snapshot,
+        context_namespace=namespace or snapshot.context_namespace,
+        given_definitions=read_definitions(definitions or (), sources),
+    )
+    snapshot = live.add_answers_for_script(
+        asking, snapshot, lambda asked: requests_of_script(asked, script, setup), display
+    )
+    # These are imported while the server answers.
+    from kschedx.answers.any_change.script import try_script
+    from kschedx.answers.rollouts.upgrade import UpgradeOptions
     from kschedx.output.reports.cards.what_if import what_if_card
 
-    snapshot = replace(snapshot, context_namespace=namespace or snapshot.context_namespace)
-    # This contacts the API server only with --dry-run=server or --read-keys.
-    snapshot = live.add_server_answers(
-        asking, snapshot, lambda s: writes_of_script(s, script, setup), display
-    )
     writer = report_output.make_writer(snapshot, sources, setup.source)
     with writer.show_progress("simulating"):
         options = UpgradeOptions(

@@ -1,16 +1,17 @@
-"""Asks the live cluster about a change, for the options --dry-run=server and --read-keys.
+"""Asks the live cluster about a change: by dry runs, and for the keys of --read-keys.
 
-With --dry-run=server, each object that the change would write is sent to the real API server as a
-dry run, and so is a pod from its template. That shows what webhooks and policies would reject or
-add. A `DryRunQuestion` describes one such write. With --read-keys, the key names of the Secrets and
-ConfigMaps that new pods need are read. The results are stored in the snapshot, where the simulation
-finds them.
+By default, `try` sends each request of its command as a dry run, except those for Secrets. With
+--dry-run=server, any command sends all writes, and a pod from each new template. That shows what
+webhooks and policies would reject or add. A `DryRunQuestion` describes one such write. With
+--read-keys, the key names of the Secrets and ConfigMaps that new pods need are read. The results
+are stored in the snapshot, where the simulation finds them.
 
 A `Reply` with the status 0 has no answer from the server. Its message says why not.
 """
 
 import itertools
 from collections.abc import Callable, Mapping, Sequence
+from contextlib import AbstractContextManager, closing, nullcontext
 from functools import partial
 from http import HTTPStatus
 from typing import Final
@@ -19,27 +20,32 @@ from kschedx.answers.any_change.written_objects import (
     required_config_objects,
     writes_needing_pod_dry_run,
 )
+from kschedx.base.errors import KschedxError
 from kschedx.base.nested_values import value_at
 from kschedx.base.record import Record, replace
 from kschedx.base.words import OnProgress, printable
 from kschedx.cli.arguments.options import ServerQueryOptions
+from kschedx.cli.sources.rights import review_rights
 from kschedx.input.live.access import ClusterAccess
 from kschedx.input.live.client import ClusterConnection
 from kschedx.input.live.single_objects import (
     MAX_PARALLEL_REQUESTS,
-    ServedKind,
     core_kind,
     get,
+    path_of,
     read_keys,
-    read_served_kinds,
     send_dry_run,
+    takes_dry_runs,
 )
 from kschedx.input.live.threads import in_parallel
 from kschedx.input.repository.masking import mask_secrets, without_base_64, without_dumps
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.reply import Reply
 from kschedx.model.api.schema import Value
+from kschedx.model.snapshot.served_api import ServedKind
+from kschedx.model.snapshot.server_review import NeededRight
 from kschedx.model.snapshot.snapshot import Snapshot
+from kschedx.replay.apiserver.definitions.lookup import Definitions
 from kschedx.replay.apiserver.dry_runs.bodies import (
     dry_run_claims,
     dry_run_object,
@@ -64,28 +70,46 @@ _MAX_MESSAGE_LENGTH: Final = 400
 _NOT_SENT: Final = Reply(0, "its name is not sent, as it has unusual characters")
 
 
-def with_server_answers(
+FindRequests = Callable[[Snapshot], tuple[Sequence[Write], Sequence[NeededRight] | None]]
+"""A function that returns the writes of a change, and its rights if they are to be reviewed."""
+
+
+class DefaultDryRun(Record):
+    """The dry run that `try` sends although no option asks for it."""
+
+    may_be_reader: bool
+    """False if --as names the user, whose missing rights then always count."""
+
+
+def with_server_answers(  # noqa: PLR0917
     snapshot: Snapshot,
-    find_writes: Callable[[Snapshot], Sequence[Write]],
+    find_requests: FindRequests,
     options: ServerQueryOptions,
     access: ClusterAccess,
     on_progress: OnProgress,
+    default: DefaultDryRun | None = None,
+    while_waiting: Callable[[], AbstractContextManager[None]] = nullcontext,
 ) -> Snapshot:
-    """Return the snapshot with the server's answers about the writes. Raises KschedxError.
-
-    `find_writes` returns the writes that the change would make to a given snapshot.
-    """
+    """Return the snapshot with the server's answers about a change. Raises KschedxError."""
+    sends = options.is_server_dry_run or default is not None
     # An empty `dry_run_answers` makes each write prepare a question, without having an answer yet.
-    snapshot = replace(snapshot, dry_run_answers={} if options.is_server_dry_run else None)
-    writes = find_writes(snapshot)
-    cluster = access.connect()
-    try:
+    writes, rights = find_requests(replace(snapshot, dry_run_answers={} if sends else None))
+    with while_waiting(), closing(access.connect()) as cluster:
         if options.read_keys:
             snapshot = _with_keys(snapshot, writes, cluster)
-        if options.is_server_dry_run:
-            snapshot = _with_dry_runs(snapshot, writes, cluster, on_progress)
-    finally:
-        cluster.close()
+        if sends and rights is not None:
+            review = review_rights(
+                cluster,
+                snapshot.api,
+                rights,
+                is_default=default is not None,
+                may_be_reader=default is not None and default.may_be_reader,
+            )
+            snapshot = replace(snapshot, server_review=review)
+            sends = not review.why_unsent and (default is None or bool(rights))
+        if sends:
+            sender = _Sender(cluster, Definitions(snapshot), is_default=default is not None)
+            snapshot = _with_dry_runs(snapshot, writes, sender, on_progress)
     return snapshot
 
 
@@ -116,18 +140,30 @@ def _with_keys(snapshot: Snapshot, writes: Sequence[Write], cluster: ClusterConn
     )
 
 
+class _Sender(Record):
+    """Where and how the dry runs of one change are sent."""
+
+    cluster: ClusterConnection
+    definitions: Definitions
+    is_default: bool
+
+
 def _with_dry_runs(
-    snapshot: Snapshot, writes: Sequence[Write], cluster: ClusterConnection, on_progress: OnProgress
+    snapshot: Snapshot, writes: Sequence[Write], sender: _Sender, on_progress: OnProgress
 ) -> Snapshot:
     """Return the snapshot with the results of dry runs for the writes and for their new pods."""
     write_questions = [question for write in writes if (question := write.dry_run.unsent_question)]
     # A workload can get new pods without a new template, as when it is scaled up.
     pod_questions = {
         write.name.as_tuple: question_for_next_pod(write, snapshot)
-        for write in writes_needing_pod_dry_run(writes)
+        for write in writes_needing_pod_dry_run(() if sender.is_default else writes)
     }
-    questions = {question.key: question for question in (*write_questions, *pod_questions.values())}
-    answers = _send_dry_runs(cluster, questions, on_progress)
+    questions = {
+        question.key: question
+        for question in (*write_questions, *pod_questions.values())
+        if not (sender.is_default and question.document.get("kind") == "Secret")
+    }
+    answers = _send_dry_runs(sender, questions, on_progress)
     written_names = {write.name for write in writes}
     next_pods = {
         name: result_for_next_pod(question, answers[question.key], written_names)
@@ -137,26 +173,54 @@ def _with_dry_runs(
 
 
 def _send_dry_runs(
-    cluster: ClusterConnection, questions: Mapping[bytes, DryRunQuestion], on_progress: OnProgress
+    sender: _Sender, questions: Mapping[bytes, DryRunQuestion], on_progress: OnProgress
 ) -> dict[bytes, DryRunAnswer]:
     """Send the dry runs in parallel, and return an answer for each key of `questions`."""
     to_send = list(questions.values())[:_MAX_OBJECTS]
     done = itertools.count(1)
-    # The URL of an object depends on its kind, so first discover the kinds of each API version.
-    versions = list(dict.fromkeys(map(_api_version_of, to_send)))
-    discovered = in_parallel(partial(read_served_kinds, cluster), versions, MAX_PARALLEL_REQUESTS)
-    kinds_by_version = dict(zip(versions, discovered, strict=True))
+    kinds = [
+        sender.definitions.served_kind(_api_version_of(each), str(each.document.get("kind")))
+        for each in to_send
+    ]
+    versions = list(dict.fromkeys(kind.api_version for kind in kinds if kind))
+    is_local = in_parallel(partial(_takes_dry_runs, sender), versions, MAX_PARALLEL_REQUESTS)
+    local_versions = set(itertools.compress(versions, is_local))
 
-    def ask(question: DryRunQuestion) -> DryRunAnswer:
-        answer = _DryRunSender(cluster, question).answer(
-            kinds_by_version[_api_version_of(question)]
-        )
+    def ask(question_and_kind: tuple[DryRunQuestion, ServedKind | None]) -> DryRunAnswer:
+        question, kind = question_and_kind
+        if kind is None:
+            answer = DryRunAnswer(Reply(0, "the server is not known to have its kind yet"))
+        elif kind.api_version not in local_versions:
+            why = "its API is aggregated or does not answer, so it is not asked"
+            answer = DryRunAnswer(Reply(0, why))
+        else:
+            answer = _answer(sender, question, kind)
         on_progress("objects", next(done), len(to_send))
         return answer
 
     too_many = DryRunAnswer(Reply(0, f"only the first {_MAX_OBJECTS} objects are sent to it"))
-    answers = zip(questions, in_parallel(ask, to_send, MAX_PARALLEL_REQUESTS), strict=False)
-    return dict.fromkeys(questions, too_many) | dict(answers)
+    sent = in_parallel(ask, list(zip(to_send, kinds, strict=True)), MAX_PARALLEL_REQUESTS)
+    answers = dict.fromkeys(questions, too_many) | dict(zip(questions, sent, strict=False))
+    return {key: replace(each, is_default=sender.is_default) for key, each in answers.items()}
+
+
+def _takes_dry_runs(sender: _Sender, api_version: str) -> bool:
+    try:
+        return takes_dry_runs(sender.cluster, api_version)
+    except KschedxError:
+        if sender.is_default:
+            return False
+        raise
+
+
+def _answer(sender: _Sender, question: DryRunQuestion, kind: ServedKind) -> DryRunAnswer:
+    """Send one question. A failure of the server ends the command only if the user has asked."""
+    if not sender.is_default:
+        return _DryRunSender(sender.cluster, question).answer(kind)
+    try:
+        return _DryRunSender(sender.cluster, replace(question, with_pod=False)).answer(kind)
+    except KschedxError:
+        return DryRunAnswer(Reply(0, "the API server did not answer"))
 
 
 def _api_version_of(question: DryRunQuestion) -> str:
@@ -169,24 +233,9 @@ class _DryRunSender(Record):
     cluster: ClusterConnection
     question: DryRunQuestion
 
-    def answer(self, kinds: Mapping[str, ServedKind] | None) -> DryRunAnswer:
-        """Try the write. If the server admits it, try a pod from its template too.
-
-        `kinds` are the kinds that the server has in the object's API version. None means that they
-        are unknown, or that an aggregated API server has them, which might ignore dryRun.
-        """
+    def answer(self, kind: ServedKind) -> DryRunAnswer:
+        """Try the write. If the server admits it, try a pod from its template too."""
         document = self.question.document
-        if kinds is None:
-            return DryRunAnswer(
-                Reply(0, "its API is aggregated or does not answer, so it is not asked")
-            )
-        kind = kinds.get(str(document.get("kind")))
-        if kind is None:
-            message = (
-                f"the server has no kind {document.get('kind')} in {document.get('apiVersion')}"
-            )
-            return DryRunAnswer(self._mask_reply(Reply(HTTPStatus.NOT_FOUND, message)))
-
         reply = self._write(kind)
         tries_pod = reply.is_admitted and self.question.with_pod
         workload = reply.value if reply.succeeds else document
@@ -207,7 +256,7 @@ class _DryRunSender(Record):
 
     def _create(self, document: Value) -> Reply:
         """Try to create a pod or a claim in the question's namespace."""
-        path = core_kind(document["kind"]).path(self.question.namespace)
+        path = path_of(core_kind(document["kind"]), self.question.namespace)
         return (
             send_dry_run(self.cluster, "POST", path, (_JSON, document), {}) if path else _NOT_SENT
         )
@@ -217,8 +266,8 @@ class _DryRunSender(Record):
         question = self.question
         document = dry_run_object(self.question)
         name = str(value_at(document, "metadata.name"))
-        collection = kind.path(question.namespace)
-        path = kind.path(question.namespace, name)
+        collection = path_of(kind, question.namespace)
+        path = path_of(kind, question.namespace, name)
         if not (collection and path):
             return _NOT_SENT
         if question.verb == "get":
@@ -232,6 +281,8 @@ class _DryRunSender(Record):
             return send_dry_run(
                 self.cluster, "PATCH", path, ("application/apply-patch+yaml", document), query
             )
+        if question.verb == "patch":
+            return send_dry_run(self.cluster, "PATCH", path, question.patch, query)
         if question.verb != "create":
             reply = self._update(path, query)
             if reply.status != HTTPStatus.NOT_FOUND:
@@ -245,7 +296,10 @@ class _DryRunSender(Record):
         document = self.question.document
         # The stored version of a Secret is not fetched, so that its values stay in the cluster.
         is_secret = document.get("kind") == "Secret"
-        live = Reply(HTTPStatus.OK, value={}) if is_secret else get(self.cluster, path)
+        if is_secret or question.is_last_stored:
+            live = Reply(HTTPStatus.OK, value={} if is_secret else question.last)
+        else:
+            live = get(self.cluster, path)
         if not live.succeeds:
             return live
         if question.verb == "replace":
@@ -263,6 +317,8 @@ class _DryRunSender(Record):
         """
         document = sent or self.question.document
         is_secret = document.get("kind") == "Secret"
+        if isinstance(patch := self.question.patch[1], dict):
+            document = patch | document
         secrets = secrets_of(document) | (secrets_of(reply.value) if is_secret else set())
 
         def sanitize(text: str) -> str:

@@ -27,6 +27,7 @@ from kschedx.cli.arguments.options import (
 from kschedx.cli.printing.progress import hidden_progress, progress_bar
 
 if TYPE_CHECKING:
+    from kschedx.cli.sources.asking import FindRequests
     from kschedx.input.live.access import ClusterAccess
     from kschedx.input.live.config_objects import ConfigFinder
     from kschedx.input.live.link_ends import LinkEndReader
@@ -104,6 +105,7 @@ class LiveCluster:
         from kschedx.input.live.cloud_names import cloud_names
         from kschedx.input.live.nearby import EventScope
         from kschedx.input.live.read import read_cluster
+        from kschedx.input.live.served_api import LiveApi
 
         event_scope = None if events is None else EventScope(*events)
         asked_namespace = None if event_scope is None else event_scope.namespace
@@ -111,7 +113,9 @@ class LiveCluster:
             cluster = self.access.connect()
         try:
             bar = progress_bar(sys.stderr, "reading the cluster", quiet=display.quiet)
-            background_import = _import_why_in_background() if listener else nullcontext()
+            background_import = (
+                _import_in_background("kschedx.answers.pending.why") if listener else nullcontext()
+            )
             with bar as progress, background_import:
                 snapshot = read_cluster(
                     cluster,
@@ -122,6 +126,7 @@ class LiveCluster:
                     events=event_scope,
                     with_operators=with_operators,
                     listener=listener,
+                    api_of=partial(LiveApi, self.access.connect),
                 )
         finally:
             cluster.close()
@@ -175,14 +180,41 @@ class LiveCluster:
 
         `find_writes` returns the writes that the user's change would make to a given snapshot.
         """
-        if options == ServerQueryOptions():  # neither option is given
+        if not options.asks_anything:
             return snapshot
         from kschedx.cli.sources.asking import with_server_answers
 
         with progress_bar(
             sys.stderr, "asking the server", quiet=display.quiet, in_logs=True
         ) as bar:
-            return with_server_answers(snapshot, find_writes, options, self.access, bar)
+            return with_server_answers(
+                snapshot, lambda asked: (find_writes(asked), None), options, self.access, bar
+            )
+
+    def add_answers_for_script(
+        self,
+        options: ServerQueryOptions,
+        snapshot: Snapshot,
+        find_requests: FindRequests,
+        display: Display,
+    ) -> Snapshot:
+        """Do the same for `try`, which also asks for rights, and sends dry runs by default."""
+        sources = self._sources
+        is_altered = bool(sources.with_files or sources.without or sources.add_nodes)
+        is_default = options.dry_run is None and not (sources.filenames or is_altered)
+        if not (is_default or options.asks_anything):
+            return snapshot
+        from kschedx.cli.sources.asking import DefaultDryRun, with_server_answers
+
+        default = DefaultDryRun(may_be_reader=not sources.kubectl.as_) if is_default else None
+        bar = progress_bar(
+            sys.stderr, "asking the server", quiet=display.quiet, in_logs=not is_default
+        )
+        with bar as progress:
+            waiting = partial(_import_in_background, "kschedx.answers.any_change.script")
+            return with_server_answers(
+                snapshot, find_requests, options, self.access, progress, default, waiting
+            )
 
 
 def add_cluster_options[Report](report: Report, sources: Sources) -> Report:
@@ -243,11 +275,11 @@ With it, a thread that has received a response waits less for the importing thre
 
 
 @contextmanager
-def _import_why_in_background() -> Iterator[None]:
-    """Import the code of the answer in another thread while the block runs."""
+def _import_in_background(module: str) -> Iterator[None]:
+    """Import the code of an answer in another thread while the block runs."""
     before = sys.getswitchinterval()
     sys.setswitchinterval(_SWITCH_SECONDS)
-    thread = Thread(target=import_module, args=("kschedx.answers.pending.why",), daemon=True)
+    thread = Thread(target=import_module, args=(module,), daemon=True)
     thread.start()
     try:
         yield

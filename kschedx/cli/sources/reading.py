@@ -39,6 +39,7 @@ if TYPE_CHECKING:
     from kschedx.input.files.sources import OnRead
     from kschedx.model.api.pod import Pod
     from kschedx.model.api.release import Release
+    from kschedx.model.snapshot.definition_files import DefinitionFiles
     from kschedx.model.snapshot.snapshot import Snapshot
     from kschedx.replay.autoscalers.autoscaler import AutoscalerSettings
     from kschedx.replay.schedulers.choice import SchedulerChoice
@@ -196,6 +197,21 @@ def read_cluster_and_setup(
     garbage_collection.resume_after_reading(snapshot)
     _print_notes(snapshot, setup, display)
     return snapshot, setup
+
+
+def read_definitions(paths: Sequence[str], sources: Sources) -> DefinitionFiles:
+    """Read the files of --definitions. Raises KschedxError if a path has no definition."""
+    from kschedx.input.files.sources import load_documents
+    from kschedx.model.snapshot.definition_files import DEFINITION, DefinitionFiles
+
+    files: list[tuple[str, bytes]] = []
+    for path in paths:
+        documents = load_documents(path, max_bytes(sources), manifests=True)
+        found = [(each.name, each.content) for each in documents]
+        if not DefinitionFiles(found).texts:
+            raise KschedxError("invalid-definitions", printable(f"{path}: has no {DEFINITION}"))
+        files += found
+    return DefinitionFiles(files, are_named=True)
 
 
 def apply_what_if_changes(

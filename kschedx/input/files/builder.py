@@ -58,6 +58,7 @@ from kschedx.model.snapshot.other_objects import (
     without_unrelated_custom_objects,
 )
 from kschedx.model.snapshot.quoted_commands import needs_original, with_commands_hidden
+from kschedx.model.snapshot.served_api import SAVED_KIND, UNKNOWN_API, SavedApi
 from kschedx.model.snapshot.snapshot import (
     Original,
     Snapshot,
@@ -114,6 +115,7 @@ class SnapshotBuilder:
         self._originals: dict[tuple[type[Object], str], Original] = {}
         self._unread_objects: dict[tuple[str, str, str], Original] = {}
         """The objects of kinds that kschedx has no type for, by (kind, namespace, name)."""
+        self._api: SavedApi | None = None
         self._name_counters: dict[tuple[type[Object], str, str], Iterator[int]] = {}
         """The counters for generated names, by (type, namespace, generateName)."""
         self._without_namespace: set[tuple[type[Object], str]] = set()
@@ -371,12 +373,16 @@ class SnapshotBuilder:
     def add_table(
         self, api_version: str, name: str, table: Raw | dict[str, Any], source: Source
     ) -> bool:
-        """Add the objects of a PodTable or NodeTable. Return False if this is not such a table.
+        """Add a PodTable, a NodeTable or the ServedKinds of a snapshot. Return False for all else.
 
         `api_version` and `name` are the apiVersion and the kind that `table` states.
         """
         if self.table_limit is None or not _OWN_PREFIX.match(api_version):
             return False
+        if name == SAVED_KIND:
+            self._api = self._api or SavedApi()
+            self._api.add(table, source.file)
+            return True
         from kschedx.input.files import tables  # only large snapshots have tables
 
         kind = tables.KINDS.get(name)
@@ -501,6 +507,7 @@ class SnapshotBuilder:
             sources=self._sources,
             original_documents=self._originals,
             untyped_objects=self._unread_objects,
+            api=self._api or UNKNOWN_API,
         )
         # Custom resources that turn out to own nothing and report nothing count as skipped.
         snapshot, unrelated = without_unrelated_custom_objects(with_relevant_events(snapshot))

@@ -38,6 +38,8 @@ class Conflict(Record):
     is_missing_field: bool = False
     application: str = ""
     """For an ApplicationSet, the name of the generated Application that has the conflict."""
+    new_namespace: str = ""
+    """The namespace that must be missing in the cluster for there to be a conflict; else empty."""
 
 
 class GitOpsObject(Record):

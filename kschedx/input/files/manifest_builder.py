@@ -47,6 +47,8 @@ RENDER_IT_YOURSELF: Final = (
     "render it with your own tools, and pipe the result into kschedx check -"
 )
 """The remedy for any input that kschedx cannot render, if there is no better one."""
+_NAMELESS: Final = "unnamed"
+"""What answers call an object whose manifest has no name."""
 DECRYPT_IT_YOURSELF: Final = "decrypt it, and pipe the result into kschedx check -"
 
 
@@ -138,7 +140,14 @@ class ManifestBuilder(SnapshotBuilder):
         if api_version.partition("/")[0] in SETTINGS_GROUPS and not self.is_rendered:
             self.count_skipped(kind)
             return
-        self._add_document(api_version, kind, value, source)
+        metadata = value.get("metadata")
+        # A tool's settings have no name either, but they seldom have both metadata and a spec.
+        is_nameless = (
+            isinstance(metadata, dict)
+            and "spec" in value
+            and not (metadata.get("name") or metadata.get("generateName"))
+        )
+        self._add_document(api_version, kind, value, source, _NAMELESS if is_nameless else "")
         item = OtherResource.of(api_version, kind, value, source, self._namespace)
         if item is not None and (item.makes_pods or item.replica_range is not None):
             self.custom[item.group, kind, item.namespace, item.name] = item

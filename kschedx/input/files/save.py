@@ -54,6 +54,7 @@ from kschedx.model.snapshot.allow_list import (
     apply_allow_list_with_messages,
 )
 from kschedx.model.snapshot.coverage import InputCoverage, Omission
+from kschedx.model.snapshot.served_api import encode_api
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.model.snapshot.texts import TextCategory
 
@@ -104,6 +105,7 @@ def trim_snapshot(snapshot: Snapshot, *, with_messages: bool = False) -> Snapsho
         },
         coverage=coverage,
         config_data_keys=snapshot.config_data_keys,
+        api=snapshot.api,
         version=_matching_prefix(public_words.VERSION, snapshot.version),
         taken_at=_matching_prefix(public_words.TIME, snapshot.taken_at),
     )
@@ -185,6 +187,7 @@ def _encode_items(snapshot: Snapshot, *, with_tables: bool) -> Iterator[bytes]:
             # API types have no apiVersion and kind, so `head` replaces each object's first "{".
             head = f'{{"apiVersion":"{kind.api_version}","kind":"{kind.kind}",'.encode()
             yield from (head + encode(item)[1:] for item in items)
+    yield from encode_api(snapshot.api)
 
 
 def with_short_digests(snapshot: Snapshot) -> Snapshot:

@@ -26,7 +26,7 @@ from kschedx.input.live.retries import (
     UnreadableError,
     read_whole_body,
 )
-from kschedx.input.live.single_objects import MAX_PARALLEL_REQUESTS, core_kind
+from kschedx.input.live.single_objects import MAX_PARALLEL_REQUESTS, core_kind, path_of
 from kschedx.input.live.threads import in_parallel
 from kschedx.model.cluster.wording.references import ObjectName
 
@@ -100,7 +100,7 @@ class _TableReader:
 
     def exists(self, name: ObjectName) -> bool:
         """Return whether an object exists. Raises UnreadableError if the server does not tell."""
-        path = core_kind(name.kind).path(name.namespace, name.name)
+        path = path_of(core_kind(name.kind), name.namespace, name.name)
         if path is None:
             return False  # the API server stores no object with such a name
         try:
@@ -113,7 +113,7 @@ class _TableReader:
 
     def names_beside(self, name: ObjectName) -> Collection[str] | None:
         """List the names of an object's kind in its namespace; None if only `get` is allowed."""
-        path = core_kind(name.kind).path(name.namespace)
+        path = path_of(core_kind(name.kind), name.namespace)
         try:
             return self._read_names(path) if path else None
         except UnreadableError:

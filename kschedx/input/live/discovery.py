@@ -16,6 +16,7 @@ from kschedx.model.api.meta import ObjectMeta, Struct
 from kschedx.model.api.other_object import OtherObject
 from kschedx.model.snapshot.kinds import Kind, is_group_meant
 from kschedx.model.snapshot.other_objects import is_custom
+from kschedx.model.snapshot.served_api import ServedKind
 
 PATH: Final = "/apis"
 ACCEPT: Final = (
@@ -32,17 +33,40 @@ class _ResponseKind(Struct, frozen=True):
     kind: str = ""
 
 
+class _Subresource(Struct, frozen=True):
+    subresource: str = ""
+
+
 class _Resource(Struct, frozen=True):
     resource: str = ""
     response_kind: _ResponseKind | None = None
     scope: str = ""
     short_names: tuple[str, ...] = ()
+    singular_resource: str = ""
+    subresources: tuple[_Subresource, ...] = ()
 
 
 class _Version(Struct, frozen=True):
     version: str = ""
     resources: tuple[_Resource, ...] = ()
     freshness: str = ""
+
+    def kinds(self, api_version: str) -> dict[str, ServedKind] | None:
+        """Return the kinds by name; None if this version has no reliable list of resources."""
+        if self.freshness != "Current":
+            return None
+        return {
+            each.response_kind.kind: ServedKind(
+                api_version,
+                each.response_kind.kind,
+                each.resource,
+                each.scope != "Cluster",
+                tuple(filter(None, (each.singular_resource, *each.short_names))),
+                _Subresource("status") in each.subresources,
+            )
+            for each in self.resources
+            if each.response_kind
+        }
 
     def may_serve(self, plural: str) -> bool:
         """Return whether this version lists the resource, or has no reliable list of resources."""
@@ -106,6 +130,15 @@ class Discovery(Struct, frozen=True):
                 if version.may_serve(kind.plural):
                     versions.append(version.version)
         return versions
+
+    def kinds_by_version(self) -> dict[str, dict[str, ServedKind] | None]:
+        """Return the kinds of each API version; None where they take another request."""
+        kinds = {}
+        for group in (*self.groups, *self.items):
+            for version in group.versions:
+                api_version = f"{group.name or group.metadata.name}/{version.version}"
+                kinds[api_version] = version.kinds(api_version)
+        return kinds
 
     def custom_kinds(self, word: str) -> Iterator[Kind]:
         """Yield the custom kinds that kubectl knows by this word, such as "ledgers.example.com".

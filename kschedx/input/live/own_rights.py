@@ -1,6 +1,6 @@
-"""Asks a live cluster what the user may change in a namespace, as `kubectl auth can-i --list` does.
+"""Asks a live cluster what the user may do, as `kubectl auth can-i` does.
 
-Every user may send this SelfSubjectRulesReview, and the API server stores nothing.
+Every user may send these reviews, and the API server stores nothing.
 """
 
 from collections.abc import Callable
@@ -12,6 +12,7 @@ import msgspec
 from kschedx.base.errors import KschedxError
 from kschedx.input.live.client import ClusterConnection, NoAnswerError
 from kschedx.input.live.retries import read_whole_body
+from kschedx.model.snapshot.server_review import NeededRight
 from kschedx.model.snapshot.snapshot import Rights
 
 _VERSION: Final = "authorization.k8s.io/v1"
@@ -35,22 +36,23 @@ class _Review(msgspec.Struct, frozen=True):
     status: _Status
 
 
+class _AccessStatus(msgspec.Struct, frozen=True):
+    allowed: bool
+
+
+class _AccessReview(msgspec.Struct, frozen=True):
+    status: _AccessStatus
+
+
 def read_rights(connect: Callable[[], ClusterConnection], namespace: str) -> Rights | None:
     """Return the user's rights in a namespace; None unless the server lists all of them.
 
     An authorizer other than RBAC, such as a cloud's webhook, may grant rights that it cannot list.
     A right for only some names or in another API group counts too, so that none is denied in error.
     """
-    review = {
-        "apiVersion": _VERSION,
-        "kind": "SelfSubjectRulesReview",
-        "spec": {"namespace": namespace},
-    }
-    body = "application/json", msgspec.json.encode(review)
     try:
         with closing(connect()) as cluster:
-            answer = cluster.dry_run("POST", f"/apis/{_VERSION}/selfsubjectrulesreviews", body, {})
-            content = read_whole_body(answer, cluster.display_name)
+            content = _send_review(cluster, "SelfSubjectRulesReview", {"namespace": namespace})
         status = msgspec.json.decode(content, type=_Review).status
     except KschedxError, NoAnswerError, msgspec.DecodeError, RecursionError:
         return None  # the answer is worth having without this
@@ -63,3 +65,32 @@ def read_rights(connect: Callable[[], ClusterConnection], namespace: str) -> Rig
         for verb in rule.verbs
         for resource in rule.resources
     )
+
+
+def is_allowed(cluster: ClusterConnection, verb: str, right: NeededRight) -> bool | None:
+    """Return whether the user has a right with this verb; None if the server does not say."""
+    resource, _, subresource = right.resource.partition("/")
+    attributes = {
+        "verb": verb,
+        "group": right.group,
+        "resource": resource,
+        "subresource": subresource,
+        "namespace": right.namespace,
+        "name": right.name,
+    }
+    try:
+        content = _send_review(
+            cluster, "SelfSubjectAccessReview", {"resourceAttributes": attributes}
+        )
+        return msgspec.json.decode(content, type=_AccessReview).status.allowed
+    except KschedxError, NoAnswerError, msgspec.DecodeError, RecursionError:
+        return None
+
+
+def _send_review(cluster: ClusterConnection, kind: str, spec: object) -> bytes:
+    body = (
+        "application/json",
+        msgspec.json.encode({"apiVersion": _VERSION, "kind": kind, "spec": spec}),
+    )
+    answer = cluster.dry_run("POST", f"/apis/{_VERSION}/{kind.lower()}s", body, {})
+    return read_whole_body(answer, cluster.display_name)

@@ -21,6 +21,7 @@ from kschedx.base.deferred import DeferredClass
 from kschedx.base.errors import RIGHTS_HINT, KschedxError
 from kschedx.base.record import replace
 from kschedx.base.words import OnProgress, no_progress
+from kschedx.input.live.discovery import Discovery
 from kschedx.input.live.lister import (
     ESSENTIAL_KINDS,
     Lister,
@@ -52,6 +53,7 @@ from kschedx.model.ecosystem.drift import DRIFT_RULES
 from kschedx.model.snapshot import kinds
 from kschedx.model.snapshot.coverage import InputCoverage, Omission
 from kschedx.model.snapshot.quoted_commands import with_commands_hidden
+from kschedx.model.snapshot.served_api import UNKNOWN_API, ServedApi
 from kschedx.model.snapshot.snapshot import Snapshot
 
 _MAX_KINDS_NAMED: Final = 3
@@ -77,6 +79,7 @@ def read_cluster(  # noqa: PLR0913 - what a command needs of the cluster
     events: EventScope | None = None,
     with_operators: bool = True,
     listener: PodListener | None = None,
+    api_of: Callable[[Discovery], ServedApi] = lambda _: UNKNOWN_API,
 ) -> Snapshot:
     """Read every object that affects scheduling, without applying kschedx's defaults.
 
@@ -132,7 +135,8 @@ def read_cluster(  # noqa: PLR0913 - what a command needs of the cluster
         snapshot = with_events_and_owners(snapshot, lister, events)
     snapshot = with_commands_hidden(_with_gitops_applications(snapshot, lister))
     coverage = replace(snapshot.coverage, failed_reads=lister.failed_reads)
-    return replace(snapshot, coverage=coverage, is_from_api_server=True)
+    api = api_of(lister.served) if lister.served else UNKNOWN_API
+    return replace(snapshot, coverage=coverage, api=api, is_from_api_server=True)
 
 
 def _kinds_to_skip(lister: Lister, *, with_events: bool, with_operators: bool) -> list[kinds.Kind]:

@@ -1,6 +1,6 @@
-"""Requests about single objects of any kind, for --dry-run=server and --read-keys.
+"""Requests about single objects of any kind, such as dry runs and those of --read-keys.
 
-With --dry-run=server, kschedx sends a manifest to the API server as a dry run, to learn whether it
+kschedx sends a manifest to the API server as a dry run, to learn whether it
 would be admitted. With --read-keys, it looks up which keys a Secret or a ConfigMap has. A refusal
 is not raised, but returned as a `Reply`; status 0 means that there was no usable response.
 """
@@ -15,13 +15,14 @@ from urllib.parse import quote
 import msgspec
 
 from kschedx.base.lazy_regex import lazy_compile
-from kschedx.base.nested_values import value_at
+from kschedx.base.nested_values import mappings_in_list, value_at
 from kschedx.base.record import Record, replace
 from kschedx.input.live.client import ClusterConnection, HttpResponse
 from kschedx.input.live.retries import RetryingReader
 from kschedx.model.api.reply import Reply
 from kschedx.model.api.served_kinds import served_kinds
 from kschedx.model.snapshot.admission.requirements import binary_keys_in, data_keys_in
+from kschedx.model.snapshot.served_api import ServedKind
 
 _NO_RESPONSE: Final = 0
 """The status of a `Reply` if there was no usable response."""
@@ -33,70 +34,48 @@ _WARNING: Final = lazy_compile(r'\d{3} \S+ "((?:[^"\\]|\\.)*)"')
 """Pattern for a Warning header such as `299 - "text"`. The group is the text."""
 
 
-class ServedKind(Record):
-    """The URL path under which an API server serves the objects of a kind."""
+def version_path(api_version: str) -> str | None:
+    """Return the path of an API version, such as "/apis/apps/v1"; None if it is not valid."""
+    if not all(map(_PATH_SEGMENT.fullmatch, api_version.split("/", 1))):
+        return None
+    return f"/apis/{api_version}" if "/" in api_version else f"/api/{api_version}"
 
-    prefix: str
-    """The path of the API version, such as "/apis/apps/v1"."""
-    plural: str
-    is_namespaced: bool
 
-    def path(self, namespace: str, name: str | None = None) -> str | None:
-        """Return the path of an object, or of its collection; None if a name is not valid."""
-        scope = ("namespaces", namespace) if self.is_namespaced else ()
-        parts = [*scope, self.plural]
-        if name is not None:
-            parts.append(name)
-        if not all(_PATH_SEGMENT.fullmatch(part) for part in parts):
-            return None
-        return "/".join((self.prefix, *(quote(part, safe=":@") for part in parts)))
+def path_of(kind: ServedKind, namespace: str, name: str | None = None) -> str | None:
+    """Return the path of an object, or of its collection; None if a name is not valid."""
+    scope = ("namespaces", namespace) if kind.is_namespaced else ()
+    parts = [*scope, kind.plural, *([] if name is None else [name])]
+    prefix = version_path(kind.api_version)
+    if not (prefix and all(map(_PATH_SEGMENT.fullmatch, parts))):
+        return None
+    return "/".join((prefix, *(quote(part, safe=":@") for part in parts)))
 
 
 def core_kind(kind: str) -> ServedKind:
     """Return the ServedKind for "Pod", "PersistentVolumeClaim", "Secret" or "ConfigMap"."""
-    return ServedKind("/api/v1", f"{kind.lower()}s", is_namespaced=True)
+    return ServedKind("v1", kind, f"{kind.lower()}s", is_namespaced=True)
 
 
-def read_served_kinds(cluster: ClusterConnection, api_version: str) -> dict[str, ServedKind] | None:
-    """Return the kinds that the server serves in an API version, by name, without subresources.
+def takes_dry_runs(cluster: ClusterConnection, api_version: str) -> bool:
+    """Return whether the API server itself is known to serve an API version.
 
-    The result is empty if the version is not served. It is None if the kinds are unknown, or if an
-    aggregated API server has them: such a server may ignore dryRun, and really write the object.
+    An aggregated API server may ignore dryRun, and really write the object.
     """
+    if any(served == api_version for served, _ in served_kinds()):
+        return True
+    if (path := version_path(api_version)) is None:
+        return False
     group, _, version = api_version.rpartition("/")
-    segments = [group, version] if group else [version]
-    if not all(_PATH_SEGMENT.fullmatch(segment) for segment in segments):
-        return None
-    prefix = f"/apis/{api_version}" if group else f"/api/{version}"
-    reply = get(cluster, prefix)
-    if not reply.succeeds:
-        return {} if reply.status == HTTPStatus.NOT_FOUND else None
-    # A name with a slash, such as "pods/log", is that of a subresource.
-    resources = [
-        resource
-        for resource in value_at(reply.value, "resources") or ()
-        if isinstance(resource, dict) and "/" not in str(resource.get("name"))
-    ]
-    is_built_in = any(served == api_version for served, _ in served_kinds())
-    if not (is_built_in or _is_served_locally(cluster, f"{version}.{group}", resources)):
-        return None
-    return {
-        str(resource.get("kind")): ServedKind(
-            prefix, str(resource["name"]), bool(resource.get("namespaced"))
-        )
-        for resource in resources
-    }
-
-
-def _is_served_locally(
-    cluster: ClusterConnection, name: str, resources: list[dict[str, Any]]
-) -> bool:
-    """Return whether the API server itself, and no aggregated one, serves the APIService `name`."""
-    api_service = get(cluster, f"/apis/apiregistration.k8s.io/v1/apiservices/{name}")
+    api_service = get(cluster, f"/apis/apiregistration.k8s.io/v1/apiservices/{version}.{group}")
     if api_service.succeeds:
         return not value_at(api_service.value, "spec.service")
     # Without the right to read APIServices, the only sign is the storage hash that a CRD gets.
-    return all(resource.get("storageVersionHash") for resource in resources)
+    resources = mappings_in_list(value_at(get(cluster, path).value, "resources"))
+    # A name with a slash, such as "pods/log", is that of a subresource.
+    hashes = [
+        each.get("storageVersionHash") for each in resources if "/" not in str(each.get("name"))
+    ]
+    return bool(hashes) and all(hashes)
 
 
 def get(cluster: ClusterConnection, path: str) -> Reply:
@@ -138,7 +117,7 @@ def read_keys(
     If the keys cannot be read, return whether the object may exist: False only if the server says
     that it does not.
     """
-    path = core_kind(kind).path(namespace, name)
+    path = path_of(core_kind(kind), namespace, name)
     reply = get(cluster, path) if path else Reply(_NO_RESPONSE)
     if reply.succeeds:
         is_immutable = value_at(reply.value, "immutable") is True

@@ -58,6 +58,7 @@ from kschedx.model.snapshot.coverage import Omission
 from kschedx.model.snapshot.events import with_relevant_events
 from kschedx.model.snapshot.group_members import group_creator, group_members, with_group_label
 from kschedx.model.snapshot.kueue_settings import KUEUE_FILE, encode_settings, parse_settings
+from kschedx.model.snapshot.served_api import UNKNOWN_API
 from kschedx.model.snapshot.snapshot import Snapshot, key_of
 from kschedx.model.snapshot.texts import TextCategory
 
@@ -340,7 +341,9 @@ class Redaction:
         kept_kinds = {
             kind: items for kind, items in snapshot.objects.items() if kind not in dropped
         }
-        plain = with_relevant_events(trim_snapshot(replace(snapshot, objects=kept_kinds)))
+        plain = with_relevant_events(
+            trim_snapshot(replace(snapshot, objects=kept_kinds, api=UNKNOWN_API))
+        )
         plain = with_links_saved(plain, snapshot, with_probes=False)
         # Work out now whatever depends on the spelling of a name.
         plain = _with_group_labels(plain)

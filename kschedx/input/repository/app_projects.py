@@ -363,7 +363,7 @@ def _forbids_kind(spec: Mapping[str, Any], item: Item) -> bool:
             yield frozenset(map(all, product(of_group, of_kind, of_name)))
 
     allowed = f"{scope}ResourceWhitelist"
-    allows_all = scope == "namespace" and not spec.get(allowed)
+    allows_all = scope == "namespace" and spec.get(allowed) is None  # an empty list allows none
     may_be_allowed = allows_all or any(True in results for results in results_in(allowed))
     is_denied = any(False not in results for results in results_in(f"{scope}ResourceBlacklist"))
     return is_denied or not may_be_allowed

@@ -23,7 +23,7 @@ from typing import Any, Final
 
 from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.nested_values import mapping_or_empty, mappings_in_list, text_at, value_at
-from kschedx.base.record import Record, field
+from kschedx.base.record import Record, field, replace
 from kschedx.input.files.unrendered import CHART_FILE
 from kschedx.input.repository.builds import as_json, first_mapping, merge_values, strings_in
 from kschedx.input.repository.downloads import Downloads, RemoteChart
@@ -37,6 +37,8 @@ _MAX_DEPTH: Final = 5
 _TOO_LARGE: Final = "the archive of a chart is too large"
 _PACKED_DEPENDENCY: Final = lazy_compile(r"(.*/)?charts/[^/]+\.tgz")
 """Matches the path of a dependency that is stored as an archive."""
+_REVISION: Final = lazy_compile(rb"(?<![\w)])(\$\w*)?(\.\w+)*\.Release\.Revision\b")
+"""Matches the revision number in a template, as in `.Release.Revision` or `$.Release.Revision`."""
 _DEPLOYED_FILE: Final = lazy_compile(r"(charts/[^/]+/)*(Chart\.yaml|(templates|crds)/.*)")
 """Matches the paths of Chart.yaml, the templates and the CRDs, also in subcharts."""
 _VERSION_RANGE: Final = lazy_compile(r"(?P<sign>[~^]?)v?(?P<numbers>(\d+\.)*\d+)?(\.?[xX*])*")
@@ -285,3 +287,16 @@ def _archive_members(archive: bytes) -> Iterator[tuple[str, File]]:
                     yield join_in_tree(ROOT, member.name.partition("/")[2]), File(stream.read())
     except (tarfile.TarError, OSError, EOFError, zlib.error) as error:
         raise RenderError("the archive of a chart is broken") from error
+
+
+def with_revision(files: Mapping[str, File], number: int) -> dict[str, File]:
+    """Return a chart's files with `number` in place of `.Release.Revision`.
+
+    `helm template` would always use 1.
+    """
+    numbered = {
+        path: replace(file, content=_REVISION.sub(b"%d" % number, file.content))
+        for path, file in files.items()
+        if b".Release.Revision" in file.content
+    }
+    return {**files, **numbered}

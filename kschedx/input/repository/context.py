@@ -44,6 +44,8 @@ class BuildTools(Record):
     """Whether --base-ref is given."""
     absent_files: AbsentFiles
     local_sources: LocalSources
+    revision_of: Callable[[Tree, str], int] = lambda *_: 0
+    """Returns the revision of the release that a file declares in a tree; 0 for an install."""
     find_unread_changed_files: Callable[[], Collection[str] | None] = lambda: None
     """Returns the changed files that no top-level kustomization reads; None if unknown."""
 

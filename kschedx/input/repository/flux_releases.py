@@ -146,6 +146,7 @@ def builds_of_helm_release(item: Item, source: Source, context: Context) -> list
         source=source,
         chart=chart,
         release_name=release,
+        upgrade_to=context.tools.revision_of(context.tree, source.file),
         namespace=target_namespace or item.name.namespace or context.tools.namespace,
         creates_namespace=not target_namespace or bool(value_at(spec, "install.createNamespace")),
         kube_version=context.tools.kube_version,

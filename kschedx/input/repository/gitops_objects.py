@@ -15,7 +15,7 @@ from kschedx.base.record import replace
 from kschedx.input.files.gitops_objects import Conflict, GitOpsObject
 from kschedx.input.repository.app_projects import Projects, is_project, narrowed_projects
 from kschedx.input.repository.application_sets import ApplicationSet
-from kschedx.input.repository.builds import Item, Name
+from kschedx.input.repository.builds import Build, Item, Name
 from kschedx.input.repository.flux_conflicts import conflicts_of_kustomization
 from kschedx.input.repository.problems import ExcludedError
 from kschedx.input.repository.rendering import BuildOutput, Declaration, Rendering
@@ -131,12 +131,24 @@ def _objects_with_conflicts(
                 projects = own_projects if has_project else all_projects()
                 if project in narrowed:  # an unchanged Application has not been rendered yet
                     output = rendering.peek_at_output(name)
-                # The namespace of CreateNamespace needs no permission if it exists.
-                added = {each.name for each in rendering.builds[name].added_objects}
-                objects = [each for each in output.items if each.name not in added]
-                conflicts += projects.conflicts(item, objects)
+                conflicts += projects.conflicts(item, output.items)
+                conflicts += _conflicts_of_new_namespace(item, rendering.builds[name], projects)
             if conflicts:
                 yield _with_conflicts(declaration, conflicts, rendering, repository, namespace)
+
+
+def _conflicts_of_new_namespace(
+    application: Item, build: Build, projects: Projects
+) -> Iterator[Conflict]:
+    """Yield a conflict if the project forbids the Namespace that CreateNamespace=true may need.
+
+    With `managedNamespaceMetadata`, it is among the build's objects, and counts even if it exists.
+    """
+    if build.creates_namespace and build.namespace and not build.added_objects:
+        value = {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": build.namespace}}
+        for conflict in projects.conflicts(application, [Item(value)]):
+            if conflict.subject == "Namespace":
+                yield replace(conflict, new_namespace=build.namespace)
 
 
 def _narrowed_projects(repository: Repository) -> set[str]:

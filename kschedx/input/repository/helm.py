@@ -30,7 +30,7 @@ from kschedx.input.repository.builds import (
     merge_values,
     strings_in,
 )
-from kschedx.input.repository.charts import VALUES_FILE, Chart
+from kschedx.input.repository.charts import VALUES_FILE, Chart, with_revision
 from kschedx.input.repository.downloads import Downloads
 from kschedx.input.repository.generated_values import with_placeholders
 from kschedx.input.repository.plain_values import differences, scalar_addresses
@@ -82,6 +82,8 @@ _UNKNOWN_FOR_SCHEMA: Final = BuildGap(
     "run helm template with the real value",
 )
 _SKIP_SCHEMA: Final = "--skip-schema-validation"
+LOOKUP: Final = lazy_compile(rb"\{\{[^}]*\blookup\s")
+"""Matches a call of the function with which a template reads the cluster."""
 _CHART_FOLDER: Final = "chart"
 """The folder of the chart in the temporary copy."""
 _RELEASE_NAME: Final = lazy_compile(r"[a-z0-9][a-z0-9.-]*")
@@ -131,6 +133,8 @@ class HelmBuild(Build, dict=True, kw_only=True):
     """The options with which the chart's `lookup` reads the user's cluster; usually none."""
     is_for_kustomize: bool = False
     """Whether kustomize reads the output, and so takes an unquoted yes or off as a string."""
+    upgrade_to: int = 0
+    """The revision, if the release is installed and the chart is to see `.Release.IsUpgrade`."""
 
     def with_files(self) -> Self:
         """Return the build with `files` set from the chart and the values."""
@@ -181,12 +185,24 @@ class HelmBuild(Build, dict=True, kw_only=True):
         if not _RELEASE_NAME.fullmatch(self.release_name):
             raise RenderError("its release name is not valid")
         try:
-            return self._render_marking_unknowns(
-                self.chart.files_with_dependencies(downloads, self.merged_values())
-            )
+            chart = self.chart.files_with_dependencies(downloads, self.merged_values())
+            if self.upgrade_to and (items := self._render_as_upgrade(chart)) is not None:
+                return items
+            return self._render_marking_unknowns(chart)
         except OutOfReachError:
             # Even if the output cannot be known, a syntax error can be reported.
             self.require_parsable()
+            raise
+
+    def _render_as_upgrade(self, chart: Mapping[str, File]) -> list[Item] | None:
+        """Return the objects of an upgrade; None if only the live cluster could render one."""
+        upgrade = replace(self, options=[*self.options, "--is-upgrade"])
+        try:
+            return upgrade._render_marking_unknowns(with_revision(chart, self.upgrade_to))
+        except RenderError:
+            # Such a chart may refuse an upgrade unless it finds the passwords of its install.
+            if _may_look_up(chart):
+                return None
             raise
 
     def require_parsable(self) -> None:
@@ -414,3 +430,9 @@ def _parse_helm_output(
         source = Source(file.repository_path, 1, 1) if file and file.repository_path else None
         for item in items_in(text, template, as_kustomize=as_kustomize):
             yield Item(item.value, source, template)
+
+
+def _may_look_up(files: Mapping[str, File]) -> bool:
+    """Return whether the templates among a chart's files may read objects of the cluster."""
+    # A packed subchart cannot be searched.
+    return any(path.endswith(".tgz") or LOOKUP.search(file.content) for path, file in files.items())

@@ -336,9 +336,19 @@ class Repository:
             has_base,
             absent,
             local_sources,
+            self._revision_of,
         )
         unread_changes = cache(lambda: self._unread_changes(tools))
         return Renderer(replace(tools, find_unread_changed_files=unread_changes), find_flux_source)
+
+    def _revision_of(self, tree: Tree, path: str) -> int:
+        """Return a number for the release that a file declares; 0 unless the base has the file.
+
+        The base is taken to be an upgrade too, as all revisions but the first are.
+        """
+        if self.base is None or _file_or_none(self.base, path) is None:
+            return 0
+        return 2 if tree is self.base else 3
 
     def start_rendering(self, renderer: Renderer, root: Root, tree: Tree) -> Rendering:
         """Start to render a root in `tree`. Only the builds that lead to other builds are run."""

@@ -182,6 +182,7 @@ class Root(Record):
             # Any value of --set may be a secret, so it is masked in helm's error messages.
             secrets=frozenset(re.findall(r"=([^,]*)", ",".join(options.settings))),
             prunes=True,
+            upgrade_to=tools.revision_of(tree, self.files[0]) or int(bool(options.release)),
             annotations={RELEASE_NAME: release},
         ).with_files()
 
@@ -235,12 +236,23 @@ def find_roots(tree: Tree, paths: Sequence[str]) -> tuple[list[Root], list[str]]
     unlisted = []
     standalone = []
     for manifest in manifests:
-        if parent_folder(manifest.name) in kustomization_folders:
-            unlisted.append(manifest.name)
-        else:
+        folder = parent_folder(manifest.name)
+        if folder not in kustomization_folders:
             standalone.append(manifest.name)
+        elif _is_root_application(tree, manifest.name):
+            roots.append(Root(FOLDER, folder, (manifest.name,)))
+        else:
+            unlisted.append(manifest.name)
     roots += _roots_of_plain_files(tree, standalone)
     return roots, unlisted
+
+
+def _is_root_application(tree: Tree, path: str) -> bool:
+    """Return whether a file has an Application for its own folder, which is applied by hand."""
+    if not declares_builds(content_of(tree, path)):
+        return False
+    items = (item for item in objects_in_file(tree, path) if item.name.kind == "Application")
+    return any(parent_folder(path) in declared_folders(item.spec) for item in items)
 
 
 def _roots_of_plain_files(tree: Tree, paths: Sequence[str]) -> Iterator[Root]:

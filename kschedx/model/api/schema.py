@@ -35,8 +35,19 @@ class Schema(Record, dict=True):
     """How the value is merged when it is changed.
 
     "merge", "replace" and "retainKeys" are the strategies of a strategic merge patch. "atomic"
-    means that a server-side apply replaces the value as a whole.
+    means that a server-side apply replaces the value as a whole. "since=35" and "until=35" name the
+    first and the last release that has a field.
     """
+
+    def why_absent_in(self, minor: int) -> str:
+        """Return a clause if a release lacks the field that has this type; else empty."""
+        for option in self.options:
+            name, _, bound = option.partition("=")
+            if name == "since" and minor < int(bound):
+                return f"exists only since Kubernetes 1.{bound}"
+            if name == "until" and minor > int(bound):
+                return f"exists only up to Kubernetes 1.{bound}"
+        return ""
 
     @property
     def is_list(self) -> bool:

@@ -51,14 +51,18 @@ class WebhookRule(Struct, frozen=True):
         return matches_group and (names_resource or "*" in resources)
 
     @property
-    def matches_creations(self) -> bool:
-        """Whether the rule matches requests that create an object."""
-        return not {"CREATE", "*"}.isdisjoint(self.operations)
+    def matches_core_creations(self) -> bool:
+        """Whether the rule matches creations in the core group, which has pods and evictions."""
+        # Older snapshot files lack the groups.
+        is_of_core = not self.api_groups or not {"", "*"}.isdisjoint(self.api_groups)
+        return is_of_core and not {"CREATE", "*"}.isdisjoint(self.operations)
 
 
 class WebhookService(Struct, frozen=True):
     namespace: str = ""
     name: str = ""
+    port: int = 0
+    """The server fills in 443, so it is 0 only in a manifest or an older snapshot."""
 
 
 class WebhookClientConfig(Struct, frozen=True):
@@ -92,6 +96,12 @@ class Webhook(Struct, frozen=True):
         return f"{service.namespace}/{service.name}" if service else ""
 
     @property
+    def port(self) -> int:
+        """The port of the Service; 0 if it is not known."""
+        service = self.client_config and self.client_config.service
+        return service.port if service else 0
+
+    @property
     def selects_namespaces(self) -> bool:
         """Whether the webhook has a namespace selector that is not empty."""
         return self.namespace_selector not in (None, LabelSelector())
@@ -119,7 +129,7 @@ class Webhook(Struct, frozen=True):
     @property
     def matches_new_pods(self) -> bool:
         """Whether one of the webhook's rules matches the creation of a pod."""
-        rules = (rule for rule in self.rules if rule.matches_creations)
+        rules = (rule for rule in self.rules if rule.matches_core_creations)
         return any(not {"pods", "*", "*/*"}.isdisjoint(rule.resources) for rule in rules)
 
 
@@ -185,6 +195,7 @@ class MutatingAdmissionPolicy(AdmissionPolicy, frozen=True, kw_only=True):
 
 class PolicyExpression(Struct, frozen=True):
     expression: str = ""
+    message: str = ""
 
 
 class PolicyVariable(Struct, frozen=True):

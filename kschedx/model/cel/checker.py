@@ -92,13 +92,18 @@ class Checker:
 
     def check(self, node: Expr) -> CheckedExpression:
         """Check a whole expression, of which `node` is the root."""
-        self.visit(node, {**VARIABLES, "device": DEVICE})
+        self.infer_types(node, {**VARIABLES, "device": DEVICE})
+        if not self.checked.errors:
+            self.check_literals(node, in_format=False)
+        return self.checked
+
+    def infer_types(self, node: Expr, scope: dict[str, Type]) -> CheckedExpression:
+        """Find the types and overloads in a whole expression, which may read those variables."""
+        self.visit(node, scope)
         # Replace the type variables with what has been inferred for them, or else with dyn.
         types = self.checked.types
         for subexpression, inferred_type in types.items():
             types[subexpression] = self.bindings.resolve(inferred_type, final=True)
-        if not self.checked.errors:
-            self.check_literals(node, in_format=False)
         return self.checked
 
     def report_error(self, node: Expr, problem: str) -> Type:

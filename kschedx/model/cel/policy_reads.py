@@ -1,6 +1,6 @@
 """Finds the fields of an object that the expressions of a ValidatingAdmissionPolicy read.
 
-kschedx does not evaluate a policy, but a change of other fields cannot alter the policy's result.
+Where a policy cannot be evaluated, a change of other fields still cannot alter its result.
 For example, `object.spec.containers.all(c, c.image.startsWith("a/"))` reads the number of
 containers and their images, and so accepts a pod with more memory if it has accepted the old one.
 
@@ -9,6 +9,7 @@ functions pass their arguments on. Any other use reads the whole value, so no re
 """
 
 import json
+import re
 from collections.abc import Iterable, Mapping
 from enum import Enum, auto
 from functools import lru_cache
@@ -43,6 +44,8 @@ class Depth(Enum):
 
     PRESENCE = auto()
     SIZE = auto()
+    PREFIX = auto()
+    """How a text begins, up to the tag if it is an image."""
     VALUE = auto()
 
 
@@ -60,6 +63,8 @@ class FieldRead(NamedTuple):
         field = "object" + "".join(
             f"[{json.dumps(step, ensure_ascii=False)}]" for step in self.steps
         )
+        if self.depth is Depth.PREFIX:
+            return f'{field}.startsWith("")'
         return f"size({field})" if self.depth is Depth.SIZE else field
 
 
@@ -86,6 +91,19 @@ def _parsed(expression: str) -> Expr:
     return node
 
 
+def _names_tag(prefix: Expr) -> bool:
+    """Return whether a prefix reaches into the tag or the digest of an image."""
+    text = str(prefix.value) if isinstance(prefix, Literal) else ""
+    return bool(re.search("[:@][^/]*$", text))
+
+
+def reads_user(spec: ValidatingPolicySpec) -> bool:
+    """Return whether a policy asks who sends a request, or what that user may do."""
+    texts = [variable.expression for variable in spec.variables]
+    texts += (test.expression for test in (*spec.match_conditions, *spec.validations))
+    return any(re.search(r"\b(userInfo|authorizer)\b", text) for text in texts)
+
+
 def fields_read_by(spec: ValidatingPolicySpec) -> frozenset[FieldRead] | None:
     """Return what a policy reads of the new or the old object; None if that is not known."""
     if not spec.validations:
@@ -101,7 +119,8 @@ def with_only_reads(spec: ValidatingPolicySpec) -> ValidatingPolicySpec:
     reads = fields_read_by(spec)
     if reads is None:
         return bare
-    expressions = ", ".join(sorted(read.expression for read in reads))
+    user = ["request.userInfo"] if reads_user(spec) else []
+    expressions = ", ".join((*sorted(read.expression for read in reads), *user))
     return replace(bare, validations=(PolicyExpression(f"[{expressions}]"),))
 
 
@@ -177,14 +196,12 @@ class _ReadFinder:
                 self.read(condition, scope)
                 return self._joined(branches, scope)
             case "@in", (Literal(value=str(name)), operand):
-                # What is looked up in a list is a value, which may be secret, and so is no step.
-                for steps in self.fields_of(operand, scope):
-                    is_key = bool(steps) and steps[-1] in _MAPS
-                    self.reads.add(
-                        FieldRead((*steps, name), Depth.PRESENCE) if is_key else FieldRead(steps)
-                    )
+                self._read_membership(name, operand, scope)
             case ("_==_" | "_!=_", (operand, Literal(value=None))) | ("hasValue", (operand,)):
                 self.read(operand, scope, Depth.PRESENCE)
+            case "startsWith", (operand, prefix) if not _names_tag(prefix):
+                self.read(operand, scope, Depth.PREFIX)
+                self.read(prefix, scope)
             case "size", (operand,):
                 self.read(operand, scope, Depth.SIZE)
             case function, _ if function in _PASSING_FUNCTIONS:
@@ -193,3 +210,11 @@ class _ReadFinder:
                 for operand in operands:
                     self.read(operand, scope)
         return _NO_FIELDS
+
+    def _read_membership(self, name: str, operand: Expr, scope: _Scope) -> None:
+        # What is looked up in a list is a value, which may be secret, and so is no step.
+        for steps in self.fields_of(operand, scope):
+            is_key = bool(steps) and steps[-1] in _MAPS
+            self.reads.add(
+                FieldRead((*steps, name), Depth.PRESENCE) if is_key else FieldRead(steps)
+            )

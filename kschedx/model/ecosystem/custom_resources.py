@@ -39,6 +39,22 @@ _MAKE_PODS: Final = {
     "trainer.kubeflow.org": "TrainJob",
 }
 """Custom resource kinds that always create pods, separated by spaces, by API group."""
+INSTALLS_DEFINITIONS: Final = frozenset(
+    {
+        ("apiextensions.crossplane.io", "CompositeResourceDefinition"),
+        ("argoproj.io", "Application"),
+        ("argoproj.io", "ApplicationSet"),
+        ("helm.cattle.io", "HelmChart"),
+        ("helm.toolkit.fluxcd.io", "HelmRelease"),
+        ("kro.run", "ResourceGraphDefinition"),
+        ("kustomize.toolkit.fluxcd.io", "Kustomization"),
+        ("operators.coreos.com", "Subscription"),
+        ("pkg.crossplane.io", "Configuration"),
+        ("pkg.crossplane.io", "Provider"),
+        ("templates.gatekeeper.sh", "ConstraintTemplate"),
+    }
+)
+"""The API group and the kind of the resources for which a controller may define further kinds."""
 _MAKE_NONE: Final = frozenset(
     {
         "argoproj.io/AnalysisTemplate",

@@ -202,7 +202,8 @@ _FIELDS_BY_CATEGORY: Final[Mapping[TextCategory, str]] = {
     TextCategory.POD_CONDITION: "PodStatus.conditions",
     TextCategory.POLICY: "ValidatingAdmissionPolicy.spec",
     TextCategory.POLICY_EXPRESSION: """
-        PolicyExpression.expression PolicyVariable.expression PolicyVariable.name
+        PolicyExpression.expression PolicyExpression.message PolicyVariable.expression
+        PolicyVariable.name
     """,
     TextCategory.PORT: "MonitorEndpoint.target_port NetworkPolicyPort.port ServicePort.target_port",
     TextCategory.QUANTITIES: """

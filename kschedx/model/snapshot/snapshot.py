@@ -28,6 +28,9 @@ from kschedx.model.api.workloads.deployment import Deployment
 from kschedx.model.snapshot import kinds
 from kschedx.model.snapshot.coverage import ABSENT, Found, Gap, InputCoverage, Unknown
 from kschedx.model.snapshot.custom_resources import TYPES, CustomResource
+from kschedx.model.snapshot.definition_files import NO_DEFINITION_FILES, DefinitionFiles
+from kschedx.model.snapshot.served_api import UNKNOWN_API, ServedApi
+from kschedx.model.snapshot.server_review import ServerReview
 
 CLUSTER_SCOPED: Final = frozenset(
     kind.name for kind in (*kinds.ALL, *kinds.LINK_ENDS) if not kind.namespaced
@@ -191,6 +194,12 @@ class Snapshot(Record):
     """What the input shows of the cluster, and why it does not show the rest."""
     find_rights: Callable[[str], Rights | None] | None = None
     """Asks a live cluster for the user's rights in a namespace that was read alone. Not saved."""
+    api: ServedApi = UNKNOWN_API
+    """The kinds that the cluster serves, with their schemas."""
+    given_definitions: DefinitionFiles = NO_DEFINITION_FILES
+    """The files of --definitions. Not saved."""
+    nearby_definitions: DefinitionFiles = NO_DEFINITION_FILES
+    """The files of the checked repository, whose definitions may be installed. Not saved."""
     context_namespace: str | None = None
     """The default namespace of the kubeconfig context, if the snapshot is of a live cluster.
 
@@ -214,7 +223,9 @@ class Snapshot(Record):
     other_config_maps: frozenset[str] = frozenset()
     """The keys of the ConfigMaps in the input files whose data kschedx ignores. Not saved."""
     dry_run_answers: Mapping[bytes, Any] | None = None
-    """The real API server's answers to dry runs, by request; None without --dry-run=server."""
+    """The real API server's answers to dry runs, by request; None if none is sent."""
+    server_review: ServerReview | None = None
+    """What the server has said about the user's rights for a script; None if it was not asked."""
     next_pod_dry_runs: Mapping[tuple[str, str, str], Any] = field(default_factory=dict)
     """By workload, the `DryRunResult` of creating one more pod from its unchanged template."""
     config_data_keys: Mapping[tuple[str, str, str], frozenset[str] | None] = field(

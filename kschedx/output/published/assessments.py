@@ -10,6 +10,7 @@ from kschedx.changes.verdicts.risk import Doubt, DoubtCode, Risk, RiskCode, Verd
 from kschedx.diagnosis.obstacles.obstacle import PodObstacle
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.output.published.forms import published_form_of
+from kschedx.replay.apiserver.evidence import Evidence, WriteEvidence
 
 
 @published_form_of(Assessment)
@@ -24,6 +25,8 @@ class AssessmentJson(Record):
     """What no simulation can show, such as that a new image works."""
     verdict: Verdict
     """The verdict of the worst risk; without a risk, `not-checked` if there is a doubt."""
+    writes: tuple[WriteEvidence, ...]
+    """What shows that the API server accepts each object that the change creates or updates."""
 
     @classmethod
     def convert(cls, assessment: Assessment) -> Self:
@@ -32,6 +35,7 @@ class AssessmentJson(Record):
             doubts=assessment.doubts,
             assumptions=assessment.assumptions,
             verdict=assessment.verdict,
+            writes=assessment.writes,
         )
 
 
@@ -120,3 +124,15 @@ class DoubtJson(Record):
     @classmethod
     def convert(cls, doubt: Doubt) -> Self:
         return cls(message=doubt.message, code=doubt.code, objects=doubt.objects)
+
+
+@published_form_of(WriteEvidence)
+class WriteJson(Record):
+    """An object that the change writes, and what shows that the API server accepts it."""
+
+    object: ObjectName
+    evidence: Evidence
+
+    @classmethod
+    def convert(cls, write: WriteEvidence) -> Self:
+        return cls(object=write.object, evidence=write.evidence)

@@ -28,6 +28,7 @@ _MODULE_BY_PACKAGE: Final[Mapping[str, str]] = {
     "kschedx.input": "findings",
     "kschedx.model": "cluster",
     "kschedx.output": "diagnoses",
+    "kschedx.replay.apiserver": "assessments",
     "kschedx.replay.engine": "diagnoses",
     "kschedx.replay.simulate.controllers": "rollouts",
     "kschedx.replay.simulate": "outcomes",

@@ -43,6 +43,7 @@ from kschedx.model.snapshot.snapshot import Source
 from kschedx.output.markers import Hidden, published
 from kschedx.output.reports.outcome_words import CheckOutcome
 from kschedx.output.reports.report import Report
+from kschedx.replay.apiserver.evidence import WriteEvidence
 from kschedx.replay.simulate.effect import Effect, worst_per_workload
 from kschedx.rows.row import Row
 
@@ -276,6 +277,8 @@ class CheckReport(Report, kw_only=True):
     """
     strictness: Hidden[Strictness] = Strictness()
     """The settings that decide which findings make the check fail, such as --fail-on."""
+    writes: Hidden[tuple[WriteEvidence, ...]] = ()
+    """What shows that the API server accepts each write. It is a part of `assessment`."""
     assumptions: Hidden[tuple[Assumption, ...]] = ()
     nodes_unread: Hidden[bool] = False
     """Whether the nodes of a real cluster were not read, so that `node_count` is 0."""
@@ -349,7 +352,7 @@ class CheckReport(Report, kw_only=True):
         combined = Assessment.combine(
             [*(finding.assessment for finding in self.findings), unreported_doubts, self._unaudited]
         )
-        return replace(combined, assumptions=self.assumptions)
+        return replace(combined, assumptions=self.assumptions, writes=self.writes)
 
     @property
     def _unaudited(self) -> Assessment:

@@ -10,23 +10,24 @@ no typed form. A snapshot has `is_invented` if there is no real cluster, as with
 """
 
 import copy
-from collections.abc import Collection, Iterator, Mapping
+from collections.abc import Collection, Iterable, Iterator, Mapping
 from functools import cache, partial
 from typing import Any, Final, Self
 
 from kschedx.base.errors import KschedxError
-from kschedx.base.nested_values import Address, value_at
+from kschedx.base.nested_values import text_at, value_at
 from kschedx.base.record import replace
+from kschedx.input.files.gitops_objects import GITOPS_KINDS
 from kschedx.model.api.convert import WrongTypeError
 from kschedx.model.api.core import Namespace, Service
 from kschedx.model.api.meta import Object
-from kschedx.model.api.node import Node
 from kschedx.model.api.pod import Pod
-from kschedx.model.api.release import Release, is_older
+from kschedx.model.api.policy import ResourceQuota
+from kschedx.model.api.release import Release
 from kschedx.model.api.reply import Reply
 from kschedx.model.api.saved_facts import FieldOwners
 from kschedx.model.api.scheduling import SYSTEM_PRIORITIES, PriorityClass
-from kschedx.model.api.schema import Value
+from kschedx.model.api.schema import ANY, Value, gitops_schema_of
 from kschedx.model.api.validation import InvalidField, ValidationFault
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.api.workloads.workload import (
@@ -35,7 +36,6 @@ from kschedx.model.api.workloads.workload import (
 )
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.cluster.workloads.ownership import templates_of
-from kschedx.model.ecosystem.deploy_tools import KUBECTL
 from kschedx.model.snapshot.admission.admit import Admission
 from kschedx.model.snapshot.admission.requirements import CONFIG_KINDS
 from kschedx.model.snapshot.admission.unread_fields import (
@@ -45,37 +45,35 @@ from kschedx.model.snapshot.admission.unread_fields import (
 from kschedx.model.snapshot.coverage import Found, Unknown
 from kschedx.model.snapshot.kinds import APPLIED_WORKLOADS, WORKLOADS
 from kschedx.model.snapshot.snapshot import Snapshot, key_of
+from kschedx.replay.apiserver.definitions.lookup import Definitions, KindLookup
 from kschedx.replay.apiserver.dry_runs.earlier_steps import EarlierSteps
 from kschedx.replay.apiserver.dry_runs.questions import (
+    DryRunQuestion,
     dry_run_question_for,
+    question_for_patch,
     with_dry_run_answer,
     with_real_pod,
 )
 from kschedx.replay.apiserver.errors import NoNamespaceError, Objection, RefusedError
 from kschedx.replay.apiserver.merging.controller_state import with_state_of_stored
 from kschedx.replay.apiserver.merging.cron_jobs import with_marked_template
-from kschedx.replay.apiserver.merging.differences import WRITABLE_METADATA
-from kschedx.replay.apiserver.merging.merge import without_ignored_nulls
 from kschedx.replay.apiserver.merging.new_version import propose_version
 from kschedx.replay.apiserver.method import NO_INTENT, ApplyMode, RolloutIntent, Verb, WriteMethod
 from kschedx.replay.apiserver.objects.documents import (
     typed_with_defaults,
     with_string_data_encoded,
 )
+from kschedx.replay.apiserver.objects.fetching import fetch_written_objects, served_kind_of
 from kschedx.replay.apiserver.objects.known import KnownObjects, filled_in
 from kschedx.replay.apiserver.objects.named import RequestedObject
 from kschedx.replay.apiserver.objects.partial_copies import is_partial_copy
 from kschedx.replay.apiserver.objects.revisions import Revisions
 from kschedx.replay.apiserver.objects.version import NO_VERSION, Knowledge, Version
 from kschedx.replay.apiserver.proposal import Proposal
-from kschedx.replay.apiserver.validation.api_versions import refusal_if_not_served
 from kschedx.replay.apiserver.validation.fields import SchemaCheck
-from kschedx.replay.apiserver.validation.preconditions import (
-    dropped_resource_version,
-    outdated_fields,
-    uid_without_object,
-)
-from kschedx.replay.apiserver.validation.refusals import as_invalid, is_placeholder, problems_of
+from kschedx.replay.apiserver.validation.manifests import ManifestCheck, minor_for_fields
+from kschedx.replay.apiserver.validation.object_counts import over_count_quota
+from kschedx.replay.apiserver.validation.refusals import as_invalid, problems_of
 from kschedx.replay.apiserver.write import (
     Deleted,
     DryRunResult,
@@ -88,11 +86,6 @@ from kschedx.replay.apiserver.write import (
 
 PROTECTED_NAMESPACES: Final = ("default", "kube-public", "kube-system")
 """The namespaces that the API server refuses to delete."""
-_VALIDATES_FIELDS: Final = 25
-"""The first minor version whose server finds unknown fields.
-
-Before that, kubectl looked for them itself, and skipped those with the value null.
-"""
 
 
 class Server:
@@ -106,8 +99,11 @@ class Server:
         self.release = release
         self.known = KnownObjects(snapshot, release)
         self.revisions = Revisions(snapshot)
+        self.definitions = Definitions(snapshot)
         self.leaving: Collection[ObjectName] = ()
         """The objects that the deploy tool may prune before it writes the others."""
+        self.leaves_gitops_objects = False
+        """Whether the caller validates the objects of Argo CD and Flux, as `check` does."""
         self.touched: set[ObjectName] = set()
         """The objects whose state differs on the real server, which is only sent dry runs."""
         self.deleted: frozenset[ObjectName] = frozenset()
@@ -120,6 +116,7 @@ class Server:
         other = copy.copy(self)
         other.known = self.known.copy()
         other.revisions = self.revisions.copy()
+        other.definitions = self.definitions.copy()
         other._orphaned = dict(self._orphaned)
         other.touched = set(self.touched)
         return other
@@ -137,8 +134,13 @@ class Server:
         if named.type is not None and name.kind not in CONFIG_KINDS:
             found = self.initial.find(named.type, str(name.key))
         else:
-            found = self.initial.find_untyped(*name.as_tuple)
+            found = self.known.find_untyped(name)
         return found if isinstance(found, Unknown) else None
+
+    def fetch(self, objects: Iterable[RequestedObject]) -> None:
+        """Ask a live cluster for the stored versions and the schemas of objects to be written."""
+        if self.initial.api.is_live:
+            fetch_written_objects(list(objects), self.initial.api, self.definitions, self.known)
 
     def known_fields_of(self, item: Object) -> Knowledge:
         """Return which fields `document(item)` has."""
@@ -171,7 +173,7 @@ class Server:
         old = self.find_stored(named)
         unknown = self.why_unknown(named)
         try:
-            validation, manifest = self._check_manifest(named, method)
+            validation, manifest = self._check_manifest(named, method).run()
             write = self._merge_and_store(named, validation, manifest, method, last)
         except WrongTypeError as error:
             write = _with_wrong_type(old, named, validation, error)
@@ -211,20 +213,33 @@ class Server:
         self, old: Object, document: Any, manager: str = "", intent: RolloutIntent = NO_INTENT
     ) -> Stored | Refused:
         """Store `document`, an edited copy of the object `old`, in the name of a field manager."""
-        named = RequestedObject.of(old)
         before = filled_in(self.known.version_of(old))
-        schema = schema_in(before.document)
-        check = SchemaCheck(document, schema)
+        return self.update_version(RequestedObject.of(old), before, document, manager, intent)
+
+    def update_version(
+        self,
+        named: RequestedObject,
+        before: Version,
+        document: Any,
+        manager: str,
+        intent: RolloutIntent = NO_INTENT,
+    ) -> Stored | Refused:
+        """Do as `update` does, for a stored object that need not have a typed form."""
+        old = before.typed_object
+        definition = self._look_up(before.document).definition
+        schema = definition.schema if definition else schema_in(before.document)
+        minor = minor_for_fields(self.release)
+        check = SchemaCheck(document, schema, minor)
         # Report only the mistakes that the edit adds.
-        old_check = SchemaCheck(before.document, schema)
+        old_check = SchemaCheck(before.document, schema, minor)
         wrong = [
             as_invalid(each) for each in check.wrong_types if each not in old_check.wrong_types
         ]
         unknown = (each for each in check.unknown if each not in old_check.unknown)
         ignored = tuple(as_invalid(each, ValidationFault.UNKNOWN_FIELD) for each in unknown)
         name = value_at(document, "metadata.name")
-        namespace = value_at(document, "metadata.namespace") or old.namespace
-        if name != old.name or namespace != old.namespace:
+        namespace = value_at(document, "metadata.namespace") or named.namespace
+        if name != named.name or namespace != named.namespace:
             wrong.append(InvalidField("", "its name and namespace cannot be changed"))
         validation = Validation(problems=tuple(wrong), ignored_by_server=ignored)
         if wrong:
@@ -281,85 +296,28 @@ class Server:
             return known
         return NO_VERSION if item is None else self.known.snapshot_version_of(item)
 
-    def _check_manifest(
-        self, named: RequestedObject, method: WriteMethod
-    ) -> tuple[Validation, Value]:
-        """Check a manifest against its schema and against the stored object's identity.
-
-        Return what is found, and the part of the manifest that the server uses.
-        """
-        manifest = dict(named.manifest or {})
-        problems: list[InvalidField] = []
-        version = str(manifest.get("apiVersion") or "")
-        kind = str(manifest.get("kind") or "")
-        if refusal := refusal_if_not_served(version, kind, self.release):
-            problems.append(refusal)
-        # SOPS adds the top-level key "sops" to a manifest that it encrypts.
-        is_encrypted = method.may_replace_variables and manifest.pop("sops", None) is not None
-
-        check = SchemaCheck(manifest, schema_in(manifest))
-        for violation in check.wrong_types:
-            # A variable, as in `replicas: ${COUNT}`, may get the right type before it is sent.
-            if not (method.may_replace_variables and is_placeholder(violation.judged_value)):
-                problems.append(as_invalid(violation))
-        sent_paths = self._unknown_fields_sent(named, method) if check.unknown else ()
-        unknown = tuple(
-            as_invalid(violation, ValidationFault.UNKNOWN_FIELD)
-            for violation in check.unknown
-            if violation.segments in sent_paths
+    def _check_manifest(self, named: RequestedObject, method: WriteMethod) -> ManifestCheck:
+        stored = self._find(named)
+        was_read = named.type is not None and self.initial.was_read(named.type, named.namespace)
+        # The uid and the version are unknown without a real cluster, and after a simulated write.
+        is_real = not (self.initial.is_invented or self.known.was_written(named.object_name))
+        return ManifestCheck(
+            named,
+            method,
+            self.release,
+            self._look_up(dict(named.manifest or {})),
+            stored,
+            self._owners(named),
+            has_real_identity=is_real and (was_read or bool(stored.document)),
         )
-        if check.repeated and method.is_server_side_apply(self._owners(named)):
-            problems += map(as_invalid, check.repeated)
-        problems += self._failed_preconditions(named, method)
 
-        is_malformed = is_encrypted or bool(check.wrong_types)
-        validation = Validation(problems=tuple(problems), is_malformed=is_malformed)
-        # Unknown fields are left out by the tool, or refused by the server, or else ignored by it.
-        if method.drops_unknown_fields and not check.wrong_types:
-            validation = replace(validation, dropped_by_tool=unknown)
-        elif method.is_strict:
-            validation = validation.with_problems(unknown)
-        else:
-            validation = replace(validation, ignored_by_server=unknown)
-        return validation, _writable_part(check.pruned, named)
-
-    def _failed_preconditions(
-        self, named: RequestedObject, method: WriteMethod
-    ) -> Iterator[InvalidField]:
-        """Yield the refusals that a uid or a resourceVersion in the manifest causes."""
-        # Both values are unknown without a real cluster, and after a simulated write.
-        if self.initial.is_invented or self.known.was_written(named.object_name):
-            return
-        manifest = dict(named.manifest or {})
-        known = self._find(named)
-        if not known.document:
-            is_absent = named.type is not None and self.initial.was_read(
-                named.type, named.namespace
-            )
-            if is_absent and method.is_server_side_apply(FieldOwners()):
-                yield from uid_without_object(manifest)
-            return
-        yield from outdated_fields(manifest, known.document)
-        if method.may_be_client_side_apply and method.tool in (KUBECTL, None):
-            owners = self._owners(named)
-            # `owners.by` is set if a deploy tool, such as Argo CD, has made the last apply.
-            was_applied_by_kubectl = owners.server_side is False and not owners.by
-            if method.tool or was_applied_by_kubectl:
-                yield from dropped_resource_version(named, known.document)
-
-    def _unknown_fields_sent(self, named: RequestedObject, method: WriteMethod) -> set[Address]:
-        """Return the paths of a manifest's unknown fields, except the nulls that the tool drops."""
-        manifest = dict(named.manifest or {})
-        known = self._find(named)
-        schema = schema_in(manifest)
-        if (
-            is_older(self.release.unsupported_version, _VALIDATES_FIELDS)
-            and method.mode is ApplyMode.CLIENT_SIDE
-        ):
-            manifest = without_ignored_nulls(manifest, None, schema)
-        elif method.may_be_client_side_apply:
-            manifest = without_ignored_nulls(manifest, known.document or None, schema)
-        return {violation.segments for violation in SchemaCheck(manifest, schema).unknown}
+    def _look_up(self, document: Value) -> KindLookup:
+        api_version, kind = text_at(document, "apiVersion"), text_at(document, "kind")
+        found = self.definitions.look_up(api_version, kind)
+        if self.leaves_gitops_objects and (api_version.rpartition("/")[0], kind) in GITOPS_KINDS:
+            is_known = found.definition or gitops_schema_of(api_version, kind) is not ANY
+            return KindLookup(is_validated_elsewhere=bool(is_known or found.refusal))
+        return found
 
     def _owners(self, named: RequestedObject) -> FieldOwners:
         known = self._find(named)
@@ -385,7 +343,8 @@ class Server:
         if stored.document and last is None:
             last = self.known.last_manifest(name, stored, method.tool, owners)
         if last is not None:  # the server has not stored its unknown fields either
-            last = SchemaCheck(last, schema_in(last)).pruned
+            definition = self._look_up(last).definition
+            last = SchemaCheck(last, definition.schema if definition else schema_in(last)).pruned
         proposal, apply = propose_version(checked, method, stored, last, owners)
         if apply is not None:
             validation = validation.with_problems(apply.conflicts())
@@ -470,6 +429,11 @@ class Server:
         else:
             to_validate = to_validate.with_typed_object(self.snapshot, self.release)
         problems = problems_of(to_validate, self.snapshot, self.release, self.leaving)
+        problems += self._over_count_quota(named, to_validate)
+        if not validation.refusals:
+            by_definition = self._validate_custom_resource(to_validate)
+            problems += by_definition.problems
+            validation = validation.with_findings_of(replace(by_definition, problems=()))
         if validation.is_malformed:  # The malformed values were pruned, and would seem missing.
             problems = [each for each in problems if each.fault is not ValidationFault.VALUE]
         before = replace(proposal.before, typed_object=None) if is_successor else proposal.before
@@ -485,21 +449,60 @@ class Server:
         if write.is_fully_compared and not (write.changes_spec or write.changes):
             write = replace(write, after=replace(write.after, typed_object=before.typed_object))
         # The real server would refuse a partial copy for the fields that it lacks.
-        is_partial = proposal.manifest is None and before.typed_object is None
+        is_partial = proposal.manifest is None and before.typed_object is None and named.type
         uses_dry_runs = self.initial.dry_run_answers is not None and not is_partial
         if uses_dry_runs and not (write.validation.refusals or write.is_unchanged):
-            write = self._with_dry_run(write, proposal)
+            if question := dry_run_question_for(write, proposal, self.initial, self.snapshot):
+                if write.name in self.deleted:  # The real server still has the object.
+                    question = replace(question, verb="create")
+                write = self._with_dry_run(write, question, proposal)
             if not write.validation.refusals:
                 self.touched.add(write.name)
         result = write.unless_refused()
         return self._store(result, proposal) if isinstance(result, Stored) else result
 
-    def _with_dry_run(self, write: Stored, proposal: Proposal) -> Stored:
-        """Return the write with the answer of its dry run, or else with the question to send."""
-        if (question := dry_run_question_for(write, proposal, self.initial, self.snapshot)) is None:
+    def _over_count_quota(self, named: RequestedObject, new: Proposal) -> Iterator[InvalidField]:
+        name = named.object_name
+        is_counted = (
+            named.type is None and name.kind not in CONFIG_KINDS and not new.before.document
+        )
+        if is_counted and self.snapshot.in_namespace(ResourceQuota, name.namespace):
+            has_deleted = any(each.as_tuple[:2] == name.as_tuple[:2] for each in self.deleted)
+            is_certain = not has_deleted and self.why_unknown(named) is None
+            added = self.known.count_created(name.kind, name.namespace)
+            yield from over_count_quota(named, self.snapshot, added, is_certain=is_certain)
+
+    def _validate_custom_resource(self, proposal: Proposal) -> Validation:
+        """Return what a custom kind's definition finds, or else the rules for Flux and Argo CD."""
+        named = proposal.requested_object
+        found = self._look_up(proposal.after.document)
+        if definition := found.definition:
+            from kschedx.replay.apiserver.definitions.validation import validate_by_definition
+
+            is_unknown = not proposal.before.document and self.why_unknown(named) is not None
+            return validate_by_definition(proposal, definition, is_old_unknown=is_unknown)
+        is_of_gitops = (named.group, named.kind.name.partition(".")[0]) in GITOPS_KINDS
+        if is_of_gitops and self.leaves_gitops_objects:
+            return Validation(has_definition=found.is_validated_elsewhere)
+        if not (is_of_gitops or named.kind.name == "AppProject.argoproj.io"):
+            return Validation()
+        from kschedx.replay.apiserver.validation.gitops_validation import validate_by_own_rules
+
+        return validate_by_own_rules(proposal)
+
+    def try_patch(self, write: Stored, patch: tuple[str, Any], manager: str) -> Stored | Refused:
+        """Return the patch of an object that was not read, with the result of its dry run."""
+        named = write.requested_object
+        kind = named and named.name and served_kind_of(named, self.definitions)
+        if self.initial.dry_run_answers is None or not kind:
             return write
-        if write.name in self.deleted:  # The real server still has the object.
-            question = replace(question, verb="create")
+        question = question_for_patch(kind, write.name, patch, manager)
+        return self._with_dry_run(write, question, None).unless_refused()
+
+    def _with_dry_run(
+        self, write: Stored, question: DryRunQuestion, proposal: Proposal | None
+    ) -> Stored:
+        """Return the write with the answer of its dry run, or else with the question to send."""
         if (answer := (self.initial.dry_run_answers or {}).get(question.key)) is None:
             return replace(write, dry_run=DryRunResult(unsent_question=question))
         # The server has not seen the edits of a fix, such as a higher maximum of a LimitRange.
@@ -508,11 +511,11 @@ class Server:
         earlier = self._earlier_steps(write, proposal, answer.of_object)
         return with_dry_run_answer(write, question, answer, earlier, admissions)
 
-    def _earlier_steps(self, write: Write, proposal: Proposal, reply: Reply) -> EarlierSteps:
+    def _earlier_steps(self, write: Write, proposal: Proposal | None, reply: Reply) -> EarlierSteps:
         """Return what the earlier requests have done, which the real server's `reply` ignores."""
 
         def is_refused_in(cluster: Snapshot) -> bool:
-            problems = problems_of(proposal, cluster, self.release, ())
+            problems = problems_of(proposal, cluster, self.release, ()) if proposal else ()
             return any(problem.is_certain for problem in problems)
 
         name = write.name
@@ -565,22 +568,10 @@ class Server:
         if knowledge is Knowledge.MANIFEST_ONLY:
             knowledge = Knowledge.WHOLE
         self.known.store(write.name, Version(None, proposal.after.document, knowledge))
+        self.definitions.note_write(proposal.after.document)
         if new is not None:
             self.snapshot = self.snapshot.with_objects([new])
         return replace(write, after=replace(write.after, typed_object=new))
-
-
-def _writable_part(manifest: Value, named: RequestedObject) -> Value:
-    """Return a manifest without the metadata and the status that only the server sets."""
-    all_metadata = manifest.get("metadata") or {}
-    metadata = {key: all_metadata[key] for key in WRITABLE_METADATA if key in all_metadata}
-    metadata["name"] = named.name
-    if namespace := named.object_name.namespace:
-        metadata["namespace"] = namespace
-    writable = manifest | {"metadata": metadata}
-    if named.type is not Node:  # A Node is created with its status, which has its capacity.
-        writable.pop("status", None)
-    return writable
 
 
 def _with_wrong_type(

@@ -4,7 +4,7 @@ The object is `Stored` or `Deleted`, or the request is `Refused`. Each result ha
 the object before and after the request, and the fields that differ between them.
 """
 
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Iterator
 from typing import Any, Self
 
 from kschedx.base.record import Record, astuple, replace
@@ -24,13 +24,15 @@ from kschedx.replay.apiserver.objects.version import NO_VERSION, Version
 
 
 class DryRunResult(Record):
-    """The result of trying a write on the real server with `--dry-run=server`.
+    """The result of trying a write on the real server.
 
     A refusal of the object itself is not here, but in `Write.validation`. For a workload, a pod of
     its template may have been tried too.
     """
 
     is_accepted: bool = False
+    why_unanswered: str = ""
+    """A clause on why a default dry run has no answer, which is no doubt; else empty."""
     doubt: str = ""
     """A clause on why the server's reply does not settle whether the write works; else empty."""
     warnings: tuple[str, ...] = ()
@@ -43,7 +45,7 @@ class DryRunResult(Record):
     pod_codes: frozenset[str] = frozenset()
     """The codes under which kschedx's own model would report the server's refusal of the pod."""
     is_pod_untested: bool = False
-    """Whether the pod was refused for a reason that an earlier step of the change takes away."""
+    """Whether the pod was not sent, or was refused for a reason that an earlier step takes away."""
     confirmed_pod_refusal: str = ""
     """A clause on a refusal of the pod that kschedx's own model finds too; else empty.
 
@@ -68,10 +70,22 @@ class Validation(Record):
     """The fields that another manager has set, and that the manifest changes."""
     is_malformed: bool = False
     """Whether the manifest is encrypted, or has a value of a wrong type, which is then left out."""
+    has_definition: bool = False
+    """Whether a custom resource was tested against the schema and the rules of its kind."""
+    why_untested: str = ""
+    """A clause on what the test of a custom resource has left open; else empty."""
 
     def with_problems(self, problems: Iterable[InvalidField]) -> Self:
         """Return a copy that also has these problems."""
         return replace(self, problems=(*self.problems, *problems))
+
+    def with_findings_of(self, other: Validation) -> Self:
+        """Return a copy that also has what the test against a definition has found."""
+        return replace(
+            self.with_problems(other.problems),
+            has_definition=other.has_definition,
+            why_untested=self.why_untested or other.why_untested,
+        )
 
     @property
     def refusals(self) -> list[InvalidField]:
@@ -224,6 +238,13 @@ class Refused(Write):
     @property
     def first_refusal(self) -> InvalidField:
         return self.validation.refusals[0]
+
+
+def accepted_requests(writes: Iterable[Write]) -> Iterator[Write]:
+    """Yield the writes that the user's change sends, that change something, and that are stored."""
+    for write in writes:
+        if isinstance(write, Stored) and write.requested_object and not write.is_unchanged:
+            yield write
 
 
 def orphans_dependents(write: Write) -> bool:

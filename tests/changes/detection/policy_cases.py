@@ -4,6 +4,7 @@ from typing import NamedTuple
 
 from tests.changes.detection.manifests import deployment
 from tests.changes.detection.recordings import merged
+from tests.questions import ask
 
 VERSION = "admissionregistration.k8s.io/v1"
 POD = "object.spec.template.spec"
@@ -130,3 +131,17 @@ CASES = {
     "more replicas of the same pod": Case(policy(POD_REGISTRY, PODS), MORE_REPLICAS, False),
     "a freeze": Case(policy("false"), MORE_CPU, True),
 }
+NAMESPACE = {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "prod"}}
+NEW_TAG = changed(image="registry.example/app:2")
+
+
+def webhook(on=PODS, **fields):
+    hook = {"name": "check.example.com", "rules": [on], **fields}
+    return cluster_object("ValidatingWebhookConfiguration", webhooks=[hook])
+
+
+def snapshot_of(cluster, folder, *options):
+    file = folder / "snapshot.json"
+    code, *_ = ask("snapshot", str(file), *cluster, *options)
+    assert code == 0
+    return "-f", str(file)

@@ -56,6 +56,7 @@ CASES = {
 
 
 @pytest.mark.parametrize("case", CASES)
+@pytest.mark.usefixtures("any_definition")
 def test_both_give_the_same_verdict_and_risks(case, tmp_path):
     verdict, *items = CASES[case]
 

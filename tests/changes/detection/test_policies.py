@@ -18,6 +18,8 @@ from tests.changes.detection.policy_cases import (
     CASES,
     FOREIGN,
     MORE_CPU,
+    NAMESPACE,
+    NEW_TAG,
     NO_OWNER,
     POD,
     POD_REGISTRY,
@@ -27,47 +29,40 @@ from tests.changes.detection.policy_cases import (
     WITH_ENV,
     WITH_SIDECAR,
     changed,
-    cluster_object,
     in_namespace,
     policy,
     rule,
+    snapshot_of,
+    webhook,
 )
 from tests.changes.detection.recordings import report_of, tried
 from tests.questions import ask
 
-NAMESPACE = {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "prod"}}
 DIGEST = "@sha256:" + "a" * 64
-NEW_TAG = changed(image="registry.example/app:2")
+FROM_PARAMETERS = f"{POD}.containers.all(c, c.image.startsWith(params.data.registry))"
+"""An expression that cannot be evaluated."""
 
 
 def doubts(report):
-    return messages(report, "may-be-refused")
-
-
-def webhook(on=PODS, **fields):
-    hook = {"name": "check.example.com", "rules": [on], **fields}
-    return cluster_object("ValidatingWebhookConfiguration", webhooks=[hook])
+    """Return what a policy or a webhook refuses, or may refuse."""
+    risks = " ".join(
+        risk["message"] for risk in report["assessment"]["risks"] if risk["code"] != "removed"
+    )
+    return messages(report, "may-be-refused") + risks
 
 
 def config_maps(operation):
     return rule("configmaps", "", [operation])
 
 
-def snapshot_of(cluster, folder, *options):
-    file = folder / "snapshot.json"
-    code, *_ = ask("snapshot", str(file), *cluster, *options)
-    assert code == 0
-    return "-f", str(file)
-
-
 @pytest.mark.parametrize("name", CASES)
-def test_a_change_is_a_doubt_only_if_a_denying_policy_reads_it(name, tmp_path):
+def test_a_change_is_ok_only_if_no_policy_denies_it(name, tmp_path):
     case = CASES[name]
     cluster = running(tmp_path, NAMESPACE, RUNNING, *case.policy)
 
     for report in both_reports(tmp_path, case.new, cluster=cluster):
-        assert ("policy rules may refuse" in doubts(report)) is case.is_refused
-        assert report["assessment"]["verdict"] == ("not-checked" if case.is_refused else "ok")
+        assert ("policy rules" in doubts(report)) is case.is_refused
+        assert (report["assessment"]["verdict"] == "ok") is not case.is_refused
 
 
 @pytest.mark.parametrize("name", CASES)
@@ -153,7 +148,7 @@ def test_a_webhook_of_other_namespaces_is_no_doubt(tmp_path):
     assert [doubts(each) for each in both_reports(tmp_path, FOREIGN, cluster=cluster)] == ["", ""]
 
 
-@pytest.mark.parametrize("validators", [policy(), [webhook()]])
+@pytest.mark.parametrize("validators", [policy(FROM_PARAMETERS), [webhook()]])
 @pytest.mark.parametrize(("tag", "is_doubt"), [(":2", True), (f":2{DIGEST}", False)])
 def test_a_new_tag_is_a_doubt_if_it_drops_the_digest(validators, tag, is_doubt, tmp_path):
     pinned = changed(image=f"registry.example/app:1{DIGEST}")
@@ -200,7 +195,7 @@ def test_a_command_is_a_doubt_if_a_policy_sees_its_request(rules, command, is_do
 
 
 def test_the_check_row_names_the_dry_run(tmp_path):
-    cluster = running(tmp_path, NAMESPACE, RUNNING, *policy())
+    cluster = running(tmp_path, NAMESPACE, RUNNING, *policy(FROM_PARAMETERS))
     command = "kubectl set image deploy/new app=other.example/app:1 -n prod"
 
     screen = " ".join(ask("try", *cluster, *command.split()).out.split())
@@ -209,7 +204,7 @@ def test_the_check_row_names_the_dry_run(tmp_path):
 
 
 def test_simulate_upgrade_has_the_doubt_too(tmp_path):
-    cluster = running(tmp_path, NAMESPACE, RUNNING, *policy())
+    cluster = running(tmp_path, NAMESPACE, RUNNING, *policy(FROM_PARAMETERS))
     edit = "--image", "app=other.example/app:1"
 
     report = report_of("simulate-upgrade", "deploy/new", "-n", "prod", *edit, *cluster)
@@ -233,7 +228,9 @@ def test_the_doubt_hides_no_doubt_about_an_unread_kind(tmp_path):
     ],
 )
 def test_the_reason_for_an_unread_object_names_the_operation(operation, reason, tmp_path):
-    cluster = running(tmp_path, NAMESPACE, RUNNING, *policy("false", config_maps(operation)))
+    cluster = running(
+        tmp_path, NAMESPACE, RUNNING, *policy("params.isOpen", config_maps(operation))
+    )
 
     for report in both_reports(tmp_path, manifest("v1", "ConfigMap"), cluster=cluster):
         assert reason in doubts(report)

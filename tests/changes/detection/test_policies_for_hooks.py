@@ -19,16 +19,17 @@ def hook(image, namespace="prod"):
 
 
 @pytest.mark.parametrize(
-    ("image", "is_doubt"), [("registry.example/app:2", False), ("other.example/app:1", True)]
+    ("image", "is_denied"), [("registry.example/app:2", False), ("other.example/app:1", True)]
 )
-def test_a_hook_is_compared_with_that_of_the_base(image, is_doubt, tmp_path):
+def test_a_hook_is_compared_with_that_of_the_base(image, is_denied, tmp_path):
     cluster = running(tmp_path, RUNNING, *policy(POD_REGISTRY, PODS))
     base = saved(tmp_path, RUNNING, hook("registry.example/app:1"), name="base.json")
     new = saved(tmp_path, RUNNING, hook(image))
 
     report = report_of("check", new, "--base", base, "--no-config", *cluster)
 
-    assert bool(messages(report, "may-be-refused")) is is_doubt
+    assert ("policy rules denies that" in messages(report, "stuck")) is is_denied
+    assert not messages(report, "may-be-refused")
 
 
 def test_check_reports_a_hook_whose_pod_fails_its_dry_run(tmp_path, monkeypatch):

@@ -4,6 +4,7 @@ import json
 
 import pytest
 
+from tests import definitions
 from tests.advice.cards import manifest_of, output_of
 from tests.replay.simulate.clusters import deployment, node
 
@@ -41,18 +42,7 @@ def test_a_resource_version_must_be_known_to_be_current(command, stated, stored,
 @pytest.mark.parametrize("is_stored", [False, True])
 @pytest.mark.parametrize(("version", "is_ok"), [("v1", True), ("v1beta1", False), ("v2", False)])
 def test_a_custom_resource_needs_a_served_version(command, is_stored, version, is_ok):
-    versions = [
-        {"name": name, "served": name == "v1", "storage": name == "v1"}
-        for name in ("v1", "v1beta1")
-    ]
-    names = {"kind": "Note", "plural": "notes"}
-    definition = {
-        "apiVersion": "apiextensions.k8s.io/v1",
-        "kind": "CustomResourceDefinition",
-        "metadata": {"name": "notes.example.com"},
-        "spec": {"group": "example.com", "names": names, "scope": "Namespaced"},
-    }
-    definition["spec"]["versions"] = versions
+    definition = definitions.definition(kind="Note", group="example.com", v1=True, v1beta1=False)
     note = named(f"example.com/{version}", "Note", "a")
 
     text = screen(command, [note], definition) if is_stored else screen(command, [definition, note])

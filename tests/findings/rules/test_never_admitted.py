@@ -18,6 +18,8 @@ from tests.findings.sets import (
     running,
 )
 
+pytestmark = pytest.mark.usefixtures("any_definition")
+
 
 @pytest.mark.parametrize("name", CASES)
 def test_findings(name: str) -> None:

@@ -10,6 +10,8 @@ from tests.findings.sets import budget, document, existing_set, running, workloa
 from tests.findings.upgrades.objects import HELM, db, job, stored
 from tests.screens import Screen
 
+pytestmark = pytest.mark.usefixtures("any_definition")
+
 ON_DELETE = {"updateStrategy": {"type": "OnDelete"}}
 PROD = {"name": "shop", "namespace": "prod"}
 DATABASE = document("db.example.com/v1", "Cluster", PROD, spec={"instances": 3})

@@ -13,6 +13,8 @@ from tests.findings.upgrades import objects
 from tests.findings.upgrades.objects import FLUX, HELM, argo_cd, spec_fields, value
 from tests.lines import fix_sentences, row_lines
 
+pytestmark = pytest.mark.usefixtures("any_definition")
+
 hpa = partial(objects.hpa, kind="Deployment")
 keda_hpa = partial(objects.keda_hpa, kind="Deployment")
 scaled_object = partial(objects.scaled_object, kind="Deployment")

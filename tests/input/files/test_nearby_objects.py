@@ -229,7 +229,8 @@ def test_nearby_objects_change_no_simulation_and_no_check(question: str, tmp_pat
     )
 
     reports = [json.loads(each.out) for each in (before, after)]
-    for report in reports:  # the image of a CronJob that exists is not new
-        report.get("assessment", {}).pop("assumptions", None)
+    for report in reports:  # a CronJob that exists has no new image, and is not written
+        for key in ("assumptions", "writes"):
+            report.get("assessment", {}).pop(key, None)
     assert reports[0] == reports[1]
     assert before.code == after.code == ("check" in question)

@@ -17,6 +17,8 @@ LIST = re.compile(r"/apis?/(?:([^/]+)/)?v\w+/(?:namespaces/([^/]+)/)?(\w+)")
 TIMEOUT = "timeout"
 NO_LIST = "no list"
 
+ACCESS_REVIEWS = "/apis/authorization.k8s.io/v1/selfsubjectaccessreviews"
+
 
 def failed_response(failure: int | str) -> HttpResponse:
     if failure == TIMEOUT:
@@ -92,6 +94,14 @@ class ListingServer:
             "items": items[start:end],
         }
         return HttpResponse(200, {}, json.dumps(page).encode())
+
+    def dry_run(
+        self, method: str, path: str, body: tuple[str, bytes], query: object
+    ) -> HttpResponse:
+        """Answer a review of the user's rights as for the role of kschedx, which may not write."""
+        assert (method, path) == ("POST", ACCESS_REVIEWS)
+        verb = json.loads(body[1])["spec"]["resourceAttributes"]["verb"]
+        return HttpResponse(201, {}, json.dumps({"status": {"allowed": verb == "get"}}).encode())
 
     def close(self) -> None:
         """There is no connection to close."""

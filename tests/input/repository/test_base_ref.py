@@ -20,6 +20,7 @@ from tests.input.repository.trees import (
     checked,
     commit,
     deployment,
+    faulty,
     findings,
     flux_kustomization,
     git,
@@ -278,3 +279,14 @@ def test_a_broken_file_of_flux_is_reported_once():
     write({"flux/b.yaml": helm_release("b") + "a: [\n"})
 
     assert [rule for rule, _ in findings(*SINCE)] == ["not-rendered"]
+
+
+@needs_programs
+@pytest.mark.parametrize("condition", [".Release.IsUpgrade", "gt .Release.Revision 2"])
+def test_a_chart_of_the_base_is_rendered_as_an_upgrade(condition):
+    template = f"{{{{ if and .Values.notes ({condition}) }}}}\n{faulty('later')}{{{{ end }}}}"
+    commit(chart("app", **{"templates/later.yaml": template}))
+    write({"app/values.yaml": VALUES.replace("notes: {}", "notes: {a: b}")})
+
+    assert check(".", "--no-cluster", "--base-ref=HEAD").code == 1
+    assert check(".", "--no-cluster").code == 0

@@ -3,6 +3,7 @@
 import pytest
 
 from tests.input.repository.trees import (
+    CLUSTER,
     URL,
     application,
     application_set,
@@ -11,6 +12,7 @@ from tests.input.repository.trees import (
     check,
     commit,
     deployment,
+    findings,
     flux_kustomization,
     needs_programs,
     report,
@@ -298,3 +300,54 @@ def test_unknown_variable_that_stands_for_a_quote_is_no_error():
     write(files | {"app/settings.yaml": settings})
 
     assert problems(".", "--allow-empty") == []
+
+
+@pytest.mark.parametrize(("allowed", "severities"), [([], ["error"]), (None, []), (ANY_KIND, [])])
+def test_an_empty_list_of_allowed_kinds_allows_none(allowed, severities):
+    write(argo() | {"argo/project.yaml": project(to("prod"), namespaceResourceWhitelist=allowed)})
+
+    assert [severity for severity, _ in problems(".")] == severities
+
+
+@pytest.mark.parametrize(
+    ("existing", "allowed", "is_refused"),
+    [("other", [], True), ("prod", [], False), ("other", ANY_KIND, False)],
+)
+def test_the_project_must_allow_the_namespace_that_argo_creates(existing, allowed, is_refused):
+    files = argo(syncPolicy={"syncOptions": ["CreateNamespace=true"]})
+    files["argo/project.yaml"] = project(to("prod"), clusterResourceWhitelist=allowed)
+    namespaces = "".join(f"---\n{NAMESPACE.replace('prod', name)}" for name in (existing, "argocd"))
+    write(files | {"../cluster.yaml": CLUSTER + namespaces})
+
+    assert any("Namespace prod" in message for _, message in findings(".")) is is_refused
+
+
+def test_an_unused_overlay_does_not_hide_the_application_that_deploys_its_own_folder():
+    files = argo() | {"argo/project.yaml": project(to("dev"))}
+    files["east/root.yaml"] = application("root", source={"repoURL": URL, "path": "east"})
+    files["argo/kustomization.yaml"] = "resources: [web.yaml, project.yaml]"
+    files["east/kustomization.yaml"] = "resources: [../argo]"
+    removal = {
+        "target": {"kind": "Application"},
+        "patch": "{$patch: delete, kind: A, metadata: {name: a}}",
+    }
+    files["spare/kustomization.yaml"] = as_yaml({"resources": ["../east"], "patches": [removal]})
+    write(files)
+
+    assert "prod" in only_error(".")
+
+
+@pytest.mark.parametrize(
+    ("version", "spec", "problem"),
+    [
+        ("v1beta2", {}, None),
+        ("v1beta2", {"prune": "yes please"}, "spec.prune"),
+        ("v1beta9", {}, "has never had"),
+    ],
+)
+def test_other_versions_of_flux_are_tested_for_types(version, spec, problem):
+    files = flux(**spec)
+    files["cluster/app.yaml"] = files["cluster/app.yaml"].replace("io/v1\n", f"io/{version}\n")
+    write(files)
+
+    assert problem in only_error(".") if problem else not problems(".")

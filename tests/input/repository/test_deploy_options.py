@@ -250,6 +250,7 @@ CASES = {
 
 
 @pytest.mark.parametrize("name", CASES)
+@pytest.mark.usefixtures("any_definition")
 def test_option(name):
     files, expected = CASES[name]
     write(FINE | files)

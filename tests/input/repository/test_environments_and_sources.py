@@ -194,6 +194,7 @@ INSTANCE = {"flux.yaml": resource("fluxcd.controlplane.io/v1", "FluxInstance", "
         (INSTANCE, ("--local-source", "team"), "not-checked"),
     ],
 )
+@pytest.mark.usefixtures("any_definition")
 def test_missing_path_of_flux_system_is_an_error_only_if_that_is_the_checkout(more, options, rule):
     commit({"sync.yaml": SHARED, **FINE, **more})
 

@@ -233,6 +233,7 @@ def test_a_post_renderer_changes_the_objects():
     assert lines_at_fault("a.yaml")[0][0] == "a.yaml"
 
 
+@pytest.mark.usefixtures("any_definition")
 def test_an_artifact_moves_the_paths():
     copies = [{"from": "@own/apps/**", "to": "@artifact/x/"}]
     spec = {

@@ -168,3 +168,28 @@ def test_an_upgrade_also_creates_the_secret_that_it_adds():
     answer = report(f"{INSTALL}\nhelm upgrade web app --set login=true", added)
 
     assert risks_of(answer) == {"stuck prod/login"}
+
+
+@pytest.mark.parametrize(
+    ("flags", "verdict"), [("", "refused"), ("--server-side=true", "not-checked")]
+)
+def test_conflicts_cannot_be_forced_client_side(flags, verdict):
+    script = f"{INSTALL} --server-side=false\nhelm upgrade web app --force-conflicts {flags}"
+
+    assert report(script)["assessment"]["verdict"] == verdict
+
+
+@pytest.mark.parametrize(
+    ("policy", "flags", "is_refused"),
+    [
+        ("before-hook-creation", "--server-side=false", True),
+        ("hook-succeeded", "", True),
+        ("hook-succeeded", "--server-side=false", False),
+    ],
+)
+def test_helm_deletes_and_applies_a_hook_only_by_its_name(policy, flags, is_refused):
+    nameless = hook("apiVersion: v1\nkind: ConfigMap", "pre-install", policy)
+
+    answer = report(f"{INSTALL} {flags}", nameless.replace("name: x", "generateName: x-"))
+
+    assert (answer["assessment"]["verdict"] == "refused") is is_refused

@@ -15,6 +15,8 @@ from tests.input.repository.trees import (
     write,
 )
 
+pytestmark = pytest.mark.usefixtures("any_definition")
+
 CHANGE = ".", "--no-cluster", "--base-ref", "HEAD"
 
 

@@ -11,6 +11,8 @@ from kschedx.model.snapshot.custom_resources import TYPES
 from tests.model.ecosystem.products import CASES, items_of
 from tests.questions import ask
 
+pytestmark = pytest.mark.usefixtures("any_definition")
+
 OVERRIDE = "spec.override.statefulSet.spec.template.spec"
 
 

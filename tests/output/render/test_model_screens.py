@@ -43,6 +43,7 @@ SCREENS = {
     "several-causes": "why ds/fluent-bit -n monitoring -f daemons.yaml",
     "idle": "why -f example:idle",
     "overview": "why -f example:pending",
+    "evidence": "try --details -f example:shop kubectl label deploy/ledger -n pay team=pay",
     "preempt": "preempt job/backfill -f example:pools",
     "gang": "why vcjob/train -f example:gang",
     "queues": "queues -f example:gang",

@@ -204,8 +204,8 @@ def test_pod_of_a_custom_resource_without_a_controller_may_come_back(options):
     assert got.commands == ([] if options else ["kubectl drain n1 --force"])
 
 
-def webhook(name="guard.example.org", resources=("pods/eviction",), **more):
-    rule = {"operations": ["CREATE"], "resources": list(resources)}
+def webhook(name="guard.example.org", resources=("pods/eviction",), group="", **more):
+    rule = {"operations": ["CREATE"], "apiGroups": [group], "resources": list(resources)}
     return {
         "apiVersion": "admissionregistration.k8s.io/v1",
         "kind": "ValidatingWebhookConfiguration",
@@ -221,6 +221,7 @@ def webhook(name="guard.example.org", resources=("pods/eviction",), **more):
         (webhook(namespaceSelector={"matchLabels": {"team": "a"}}), "", "not-checked"),
         (webhook(), "--disable-eviction", "completes"),
         (webhook(resources=["pods"]), "", "completes"),
+        (webhook(group="queue.example"), "", "completes"),
         (webhook(resources=["*", "pods/eviction"]), "", "completes"),
         (webhook(namespaceSelector={"matchLabels": {"team": "b"}}), "", "completes"),
         (webhook(objectSelector={"matchLabels": {"app": "web"}}), "", "completes"),

@@ -47,6 +47,7 @@ from kschedx.changes.deploy.helm.revisions import (
 )
 from kschedx.changes.deploy.helm.unseen_failures import (
     record_doubts,
+    record_write,
     repetition_doubts,
     unused_claim_doubts,
 )
@@ -308,6 +309,9 @@ class _Action(Record, dict=True):
                     subject=Uncertainty.SERVED_KIND.of(*error.subject.details),
                 ) from None
             raise
+        if base is None and new.has_crds and not self.command.call.is_set("skip-crds"):
+            server.definitions.install(new.crds)
+            server.definitions.may_bring_more = "the chart"
         if not self.command.call.is_set("take-ownership"):
             require_creatable(new, base, server, renderer.workstation)
         doubts = [_snapshot_doubt(clause, subject) for clause, subject in new.doubts]
@@ -318,11 +322,15 @@ class _Action(Record, dict=True):
             doubts.append(
                 _snapshot_doubt(_UNSEEN_REFUSALS_DOUBT, subject=Uncertainty.HELM_REFUSALS.of())
             )
-        doubts += record_doubts(self.release, number, new.content, renderer.chart, server.snapshot)
+        record = record_write(self.release, number, renderer.workstation.variable("HELM_DRIVER"))
+        if record:
+            doubts += record_doubts(
+                self.release, record, new.content, renderer.chart, server.snapshot
+            )
         server_side = self._is_server_side(base)
         doubts += repetition_doubts(new.content, is_created=base is None and not server_side)
         notes = [_DROPPED_VALUES_NOTE] if renderer.forgets_values(base) else []
-        yield self.report(doubts=doubts, notes=notes)
+        yield self.report(doubts=doubts, notes=notes, release_record=record)
         return replace(new, server_side=server_side)
 
     def _is_server_side(self, revision: ReleaseRevision | None) -> bool | None:
@@ -409,6 +417,12 @@ class _Action(Record, dict=True):
                 "Helm cannot replace objects that it applies server-side",
                 "use --force-conflicts instead, or add --server-side=false",
                 subject=Objection.FORCED_REPLACEMENT.of(),
+            )
+        if call.is_set("force-conflicts") and server_side is False and base:
+            raise RefusedError(
+                "Helm cannot force conflicts for a release that it applies client-side",
+                "add --server-side=true",
+                subject=Objection.FORCED_REPLACEMENT.of("conflicts"),
             )
         if base and server_side:
             # The live objects show who owns each field, and so which conflicts there are.

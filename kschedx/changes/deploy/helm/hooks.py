@@ -129,6 +129,13 @@ class HookRunner(Record):
             snapshot = self.progress.server().snapshot
             stored = stored_object(named, name, snapshot)
             server_side = field_owners(stored, snapshot).server_side if stored else None
+        has_name = bool(value_at(named.manifest, "metadata.name"))
+        if not has_name and (hook.is_deleted_first or server_side):
+            # Helm deletes and applies an object by its name.
+            verb = "delete" if hook.is_deleted_first else "apply"
+            problem = f"Helm cannot {verb} a hook that has only generateName"
+            refusal = RefusedError(problem, "give it a name", subject=Objection.GENERATED_NAME.of())
+            return (yield from self._run(self._report(refusals=[refusal])))
         is_refused = hook.is_refused_if_left(server_side=server_side)
         if is_left and is_refused:
             subject = Objection.EXISTS.of(name)
@@ -143,7 +150,7 @@ class HookRunner(Record):
         if self.last_revision is not None:
             named = replace(named, earlier_run=self.last_revision.succeeded_hook(name))
         write = WriteManifests(**self.part_fields(named), method=method)
-        if hook.is_awaited and not is_left:  # only a creation can use `generateName`
+        if not has_name or (hook.is_awaited and not is_left):  # only a creation can use `generateName`
             write = replace(write, kubectl_verb=Verb.CREATE)
         return (yield from self._run(write))
 

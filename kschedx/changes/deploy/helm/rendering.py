@@ -40,21 +40,18 @@ from kschedx.changes.verdicts.doubt_subject import Uncertainty
 from kschedx.changes.verdicts.risk import DoubtCode
 from kschedx.input.files.unrendered import CHART
 from kschedx.input.repository.builds import Name, as_json, first_mapping
-from kschedx.input.repository.charts import Chart
-from kschedx.input.repository.helm import HelmBuild
+from kschedx.input.repository.charts import Chart, with_revision
+from kschedx.input.repository.helm import LOOKUP, HelmBuild
 from kschedx.input.repository.problems import RenderError
 from kschedx.input.repository.programs import ProgramError, cleanup_on_signals, find_program
 from kschedx.input.repository.tree import File
 from kschedx.input.repository.workstation import Workstation
 from kschedx.model.api.release import Release
+from kschedx.model.snapshot.definition_files import DefinitionFiles
 from kschedx.model.snapshot.other_objects import is_custom
 from kschedx.model.snapshot.snapshot import Source
 from kschedx.replay.apiserver.errors import Objection, RefusedError
 
-_REVISION: Final = lazy_compile(rb"(?<![\w)])(\$\w*)?(\.\w+)*\.Release\.Revision\b")
-"""Matches the revision number in a template, as in `.Release.Revision` or `$.Release.Revision`."""
-_LOOKUP: Final = lazy_compile(rb"\{\{[^}]*\blookup\s")
-"""Matches a call of the template function `lookup`, which reads objects from the cluster."""
 _MAY_HOLD_CRDS: Final = lazy_compile(r"(^|/)crds/|\.tgz$")
 """Matches the path of a file in a `crds` folder, or of a packed subchart, which may have one."""
 _TOP_KEY: Final = lazy_compile(r'[=,{]\s*"?([\w-]+)')
@@ -215,7 +212,7 @@ class ChartRenderer(Record, dict=True):
         return HelmBuild(
             name=Name(CHART, release.namespace, release.name),
             source=Source(str(release)),
-            chart=_with_revision(chart, number),
+            chart=replace(chart, files=with_revision(chart.files, number)),
             release_name=release.name,
             namespace=release.namespace,
             kube_version=server,
@@ -313,11 +310,18 @@ class ChartRenderer(Record, dict=True):
             doubts=((_NEEDS_CLUSTER, Uncertainty.CHART_LOOKUP.of()),) if lookup_is_blind else (),
             unchecked_schema=next((f"{release}: {item.gap.why}" for item in items if item.gap), ""),
             has_crds=any(map(_MAY_HOLD_CRDS.search, build.chart.files)),
+            crds=DefinitionFiles(
+                [
+                    (path, file.content)
+                    for path, file in build.chart.files.items()
+                    if "crds/" in path
+                ]
+            ),
         )
 
 
 def _calls_lookup(chart: Chart) -> bool:
-    return any(_LOOKUP.search(file.content) for file in chart.files.values())
+    return any(LOOKUP.search(file.content) for file in chart.files.values())
 
 
 def _with_values(build: HelmBuild, values: ValueSources, base: ReleaseRevision | None) -> HelmBuild:
@@ -329,19 +333,6 @@ def _with_values(build: HelmBuild, values: ValueSources, base: ReleaseRevision |
         reused_values=values.reused_json,
         secrets=frozenset(values.secrets()),
     )
-
-
-def _with_revision(chart: Chart, number: int) -> Chart:
-    """Return the chart with `number` in place of `.Release.Revision`.
-
-    `helm template` would always use 1.
-    """
-    numbered = {
-        path: replace(file, content=_REVISION.sub(b"%d" % number, file.content))
-        for path, file in chart.files.items()
-        if b".Release.Revision" in file.content
-    }
-    return replace(chart, files={**chart.files, **numbered})
 
 
 def _upgrade_options(base: ReleaseRevision | None) -> Iterator[str]:

@@ -27,6 +27,7 @@ from kschedx.model.ecosystem.deploy_tools import (
     RELEASE_NAME,
     RELEASE_NAMESPACE,
 )
+from kschedx.model.snapshot.definition_files import NO_DEFINITION_FILES, DefinitionFiles
 from kschedx.model.snapshot.kinds import Kind
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.apiserver.objects.documents import metadata_of
@@ -217,6 +218,8 @@ class RenderedRevision(ReleaseRevision, dict=True):
     """A clause on why Helm may still refuse the values for the chart's schema; usually empty."""
     has_crds: bool = False
     """Whether the chart may have a `crds` folder, which Helm installs before all else."""
+    crds: DefinitionFiles = NO_DEFINITION_FILES
+    """The files in those folders, apart from the ones in packed subcharts."""
     server_side: bool | None = None
 
     @property

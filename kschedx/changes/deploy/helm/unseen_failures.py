@@ -11,27 +11,43 @@ from collections.abc import Iterator, Mapping
 from typing import Final
 
 from kschedx.changes.deploy.helm.revisions import ReleaseName, RevisionContent, stored_object
+from kschedx.changes.deploy.selection import kind_named
 from kschedx.changes.deploy.write_manifests import describe_full_quotas
 from kschedx.changes.verdicts.doubt_subject import Uncertainty
 from kschedx.changes.verdicts.risk import Doubt, DoubtCode
 from kschedx.input.repository.charts import Chart
 from kschedx.model.api.storage import WAIT_FOR_FIRST_CONSUMER, PersistentVolumeClaim, StorageClass
-from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.snapshot.snapshot import Snapshot
+from kschedx.replay.apiserver.objects.named import RequestedObject
+from kschedx.replay.apiserver.objects.version import NO_VERSION, Version
+from kschedx.replay.apiserver.write import Stored, Write
 
+_KINDS_OF_RECORDS: Final = {"": "Secret", "secret": "Secret", "configmap": "ConfigMap"}
 _MAX_RECORD_BYTES: Final = (1 << 20) * 9 // 10
 """A Secret holds 1 MiB. A tenth is left for what the estimate lacks, such as the user's values."""
 
 
+def record_write(release: ReleaseName, number: int, driver: str) -> Write | None:
+    """Return the creation of a revision's record; None if $HELM_DRIVER keeps it elsewhere."""
+    if not (kind := _KINDS_OF_RECORDS.get(driver.removesuffix("s"))):
+        return None
+    name = f"sh.helm.release.v1.{release.name}.v{number}"
+    labels = {"owner": "helm", "name": release.name, "version": str(number)}
+    metadata = {"name": name, "namespace": release.namespace, "labels": labels}
+    document = {"apiVersion": "v1", "kind": kind, "metadata": metadata}
+    named = RequestedObject(kind_named(kind), name, release.namespace, manifest=document)
+    return Stored(NO_VERSION, Version(None, document), named)
+
+
 def record_doubts(
-    release: ReleaseName, number: int, content: RevisionContent, chart: Chart, cluster: Snapshot
+    release: ReleaseName, record: Write, content: RevisionContent, chart: Chart, cluster: Snapshot
 ) -> Iterator[Doubt]:
-    """Yield a doubt for each reason why the Secret of the revision `number` may be refused."""
-    name = ObjectName("Secret", release.namespace, f"sh.helm.release.v1.{release.name}.v{number}")
+    """Yield a doubt for each reason why the record of a revision may be refused."""
+    name = record.name
     for clause, subject in describe_full_quotas(name, cluster):
         yield Doubt(clause, subject, code=DoubtCode.MAY_BE_REFUSED)
     if _may_be_too_large(content, chart):
-        clause = f"{release} may exceed the 1 MiB of the Secret in which Helm stores it"
+        clause = f"{release} may exceed the 1 MiB of the {name.kind} in which Helm stores it"
         yield Doubt(clause, Uncertainty.INVALID_FIELD.of(name), code=DoubtCode.MAY_BE_REFUSED)
 
 

@@ -33,6 +33,7 @@ from kschedx.model.api.workloads.workload import (
 )
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.snapshot.kinds import BY_TYPE
+from kschedx.model.snapshot.served_api import needs_definition
 from kschedx.replay.apiserver.errors import Objection, RefusalSubject, RefusedError
 from kschedx.replay.apiserver.merging.patches import PatchError, json_patched, strategically_patched
 from kschedx.replay.apiserver.method import (
@@ -253,7 +254,7 @@ def patch(call: KubectlCall, body: Any) -> ParsedEdit:
         raise UnreadableError("a patch must be an object, or with --type=json a list")
 
     def edit(document: Value, item: Object, server: Server) -> Any:
-        if patch_type == "strategic" and BY_TYPE[type(item)].is_custom:
+        if patch_type == "strategic" and needs_definition(str(document.get("apiVersion"))):
             raise _refusal(
                 item,
                 "takes no strategic patch",
@@ -268,7 +269,7 @@ def patch(call: KubectlCall, body: Any) -> ParsedEdit:
             return _merge_into(body, document)
         except PatchError as error:
             # The real object may have the field, if it is one that the input leaves out.
-            is_whole = server.known_fields_of(item) is Knowledge.WHOLE
+            is_whole = type(item) not in BY_TYPE or server.known_fields_of(item) is Knowledge.WHOLE
             if not (is_whole or type_has_field(type(item), error.pointer)):
                 why = f"{error.pointer} of {ObjectName.of(item)} was not read"
                 raise UndecidedError(

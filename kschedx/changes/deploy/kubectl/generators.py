@@ -87,6 +87,12 @@ def _partial_object(call: KubectlCall) -> RequestedObject:
     if kind.name == "Ingress":
         return RequestedObject(kind, name, manifest=_ingress(call, name))
 
+    if kind.name == "ConfigMap" and not {"from-file", "from-env-file"} & call.flags.keys():
+        literals = (literal.partition("=") for literal in call.flags.get("from-literal", ()))
+        whole = {"apiVersion": "v1", "kind": kind.name, "metadata": {"name": name}}
+        data = {key: value for key, _, value in literals}
+        return RequestedObject(kind, name, manifest=whole | ({"data": data} if data else {}))
+
     keys.extend(_keys_in_flags(call))
     manifest = {"metadata": {"name": name}, "data": dict.fromkeys(keys, "")}
     facts = ObjectFacts(gap=ManifestGap.VALUES_OF_DATA)

@@ -305,7 +305,11 @@ class _Reader(Record):
         body = next(bodies, None)
         edit, words = edits.patch(self.call, body)
         return EditObjects(
-            **self._edit_fields, selection=self._selection(words), edit=edit, patch=body
+            **self._edit_fields,
+            selection=self._selection(words),
+            edit=edit,
+            patch=body,
+            patch_type=self.call.flag_text("type", "strategic").lower(),
         )
 
     def _read_only_command(self) -> Command:

@@ -37,6 +37,7 @@ from kschedx.model.snapshot.admission.field_owners import (
     server_side_manager_of,
 )
 from kschedx.model.snapshot.admission.object_options import ObjectOptions
+from kschedx.model.snapshot.definition_files import DEFINITION
 from kschedx.model.snapshot.kinds import APPLIED_WORKLOADS
 from kschedx.model.snapshot.snapshot import Snapshot, key_of
 from kschedx.replay.apiserver.errors import RefusedError
@@ -216,16 +217,20 @@ class Sync(Record, dict=True):
             if not isinstance(item, Namespace | Service):
                 cluster = cluster.without_object(type(item), key_of(item))
         server = Server(cluster, self.release)
+        server.leaves_gitops_objects = True  # a patch that is not rendered may complete them
         # Helm prunes only after it has applied the manifests. Other tools may prune first.
         server.leaving = (
             () if self.tool.remembers_releases else set(map(ObjectName.of, self.pruned))
         )
         # A tool creates CustomResourceDefinitions first, wherever they are in the files.
-        definitions = [
-            ObjectName(*key)
-            for key in self.manifests.documents
-            if key[0] == "CustomResourceDefinition"
-        ]
+        definitions = [ObjectName(*key) for key in self.manifests.documents if key[0] == DEFINITION]
+        for manifest in self.manifests.documents.values():
+            server.definitions.note_write(manifest.value)
+        server.definitions.establish()
+        if self.manifests.unrendered:
+            server.definitions.may_bring_more = (
+                f"the unrendered {self.manifests.unrendered[0].tool}"
+            )
         # `touched` are the objects that would differ on the real server, which gets only dry runs.
         server.touched = {*map(ObjectName.of, self.pruned), *definitions}
         return server
@@ -233,6 +238,7 @@ class Sync(Record, dict=True):
     def _write_all(
         self, manifests: Collection[Manifest], server: Server
     ) -> Iterator[tuple[ObjectName, Write]]:
+        server.fetch(map(as_named, manifests))
         for manifest in manifests:
             if (write := self._write(manifest, server)) is not None:
                 yield write.name, write

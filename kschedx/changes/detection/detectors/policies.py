@@ -1,16 +1,16 @@
-"""Raises a doubt if a policy or a webhook of the cluster may refuse a write or its pods."""
+"""Reports that a policy or a webhook of the cluster refuses a write or its pods, or may do so."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING
 
 from kschedx.base.record import replace
 from kschedx.base.words import join_few_names
 from kschedx.changes.deploy.accounting import without_api_group
 from kschedx.changes.detection.result import ChangeResult
-from kschedx.changes.verdicts.origin import RiskOrigin
-from kschedx.changes.verdicts.risk import Doubt, DoubtCode, Risk, RiskCode, RiskTopic
+from kschedx.changes.verdicts.origin import ABOUT_ADMISSION, RiskOrigin
+from kschedx.changes.verdicts.risk import Doubt, DoubtCode, Issue, Risk, RiskCode, RiskTopic
 from kschedx.model.api.webhooks import ValidatingAdmissionPolicy, ValidatingWebhookConfiguration
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.apiserver.write import Write
@@ -20,22 +20,38 @@ if TYPE_CHECKING:
     from kschedx.changes.detection.admission_requests import SeenRequest
     from kschedx.changes.detection.validators import PossibleRefusal
 
-ABOUT_POLICY: Final = "policy"
-"""The value of `RiskOrigin.about` for these doubts."""
 
-
-def detect(change: ChangeResult) -> Iterator[Doubt]:
-    """Yield one doubt for each write that policies or webhooks may refuse."""
+def detect(change: ChangeResult) -> Iterator[Issue]:
+    """Yield one risk or doubt for each write that policies or webhooks may refuse."""
     cluster = change.before
     has_policies = bool(cluster.all(ValidatingAdmissionPolicy))
     has_webhooks = bool(cluster.all(ValidatingWebhookConfiguration))
-    if not ((has_policies or has_webhooks) and (change.writes or change.untracked_deletions)):
+    if not (has_policies or (has_webhooks and (change.writes or change.untracked_deletions))):
         return
     from kschedx.changes.detection.validators import possible_refusals
 
     for refusals in possible_refusals(change):
-        doubt = _doubt_about(refusals, cluster)
-        yield replace(doubt, script_line=change.line_of(refusals[0].seen.write))
+        first = refusals[0]
+        issue = _risk_of(first) if first.is_certain else _doubt_about(refusals, cluster)
+        yield replace(issue, script_line=change.line_of(first.seen.write))
+
+
+def _risk_of(refusal: PossibleRefusal) -> Risk:
+    origin = RiskOrigin(
+        without_api_group(refusal.seen.write.name),
+        f"the API server would refuse {refusal.seen.subject}",
+        f"the {refusal.validator} {refusal.reason}",
+        about=ABOUT_ADMISSION,
+        cause=(refusal.validator, refusal.reason),
+    )
+    return risk_of_refused_request(refusal.seen, origin)
+
+
+def risk_of_refused_request(seen: SeenRequest, origin: RiskOrigin) -> Risk:
+    """Return the risk that admission certainly refuses a request."""
+    if seen.is_by_controller or seen.is_eviction:
+        return Risk.of(RiskCode.STUCK, RiskTopic.POD_REFUSED, origin)
+    return Risk.of(RiskCode.REFUSED, RiskTopic.INVALID_VALUE, origin)
 
 
 def risk_of_refused_pods(write: Write) -> Risk:
@@ -49,19 +65,16 @@ def risk_of_refused_pods(write: Write) -> Risk:
 def _doubt_about(refusals: Sequence[PossibleRefusal], cluster: Snapshot) -> Doubt:
     first, *others = refusals
     name = without_api_group(first.seen.write.name)
-    subject = str(name) if name.name else f"the {name.kind} objects"  # as with --all
-    if first.seen.is_by_controller:
-        subject = f"the {min(first.seen.request.resources)} of {name}"
     rows = [Row(Label.CHECK, _how_to_ask(first.seen, cluster))]
     if others:
         names = join_few_names([refusal.validator for refusal in others])
         rows.insert(0, Row(Label.UNSURE, f"{names} may refuse it too"))
     origin = RiskOrigin(
         name,
-        f"{first.validator} may refuse {subject}",
+        f"{first.validator} may refuse {first.seen.subject}",
         f"it {first.reason}",
         tuple(rows),
-        about=ABOUT_POLICY,
+        about=ABOUT_ADMISSION,
         cause=(first.validator, first.reason),  # `check` reports these objects together
     )
     validators = tuple(refusal.validator for refusal in refusals)
@@ -72,11 +85,14 @@ def _how_to_ask(seen: SeenRequest, cluster: Snapshot) -> str:
     """Return how the user gets the API server's own answer."""
     if seen.request.operation == "DELETE":
         return "kschedx sends no deletion, so ask with kubectl delete --dry-run=server"
+    if seen.is_eviction:
+        return "kschedx sends no eviction, so ask with kubectl drain --dry-run=server"
     if seen.request.subresource:
         return "kschedx sends no scaling, so ask with kubectl scale --dry-run=server"
     if seen.is_between_workload_and_pods or seen.is_unread:
         return "kschedx's --dry-run=server does not send this request, so read the policy"
-    if cluster.dry_run_answers is not None:
+    is_default = cluster.server_review and cluster.server_review.is_default
+    if cluster.dry_run_answers is not None and not is_default:
         return "--dry-run=server could not test this. It needs the namespace and the earlier steps"
     if cluster.is_from_api_server:
         return "ask the API server: give kschedx the option --dry-run=server"

@@ -16,6 +16,7 @@ from kschedx.changes.detection.detectors import (
     blocks_drain,
     cannot_start,
     data_loss,
+    dead_webhooks,
     deadline,
     doubts,
     earlier_state,
@@ -27,10 +28,12 @@ from kschedx.changes.detection.detectors import (
     no_rollout,
     node_loss,
     not_created,
+    not_validated,
     policies,
     possible_rollouts,
     preemption,
     refused,
+    rights,
     room,
     shared_claims,
     side_effects,
@@ -48,6 +51,7 @@ from kschedx.changes.detection.pruning import mark_pruned_workloads
 from kschedx.changes.detection.result import AssessmentOptions, ChangeResult, Detector
 from kschedx.changes.detection.unread_namespaces import with_unread_namespaces
 from kschedx.changes.verdicts.origin import (
+    ABOUT_ADMISSION,
     ABOUT_MISSING_INPUT,
     ABOUT_ROLLOUT,
     ABOUT_UNREAD,
@@ -60,10 +64,12 @@ from kschedx.replay.simulate.scenario import Simulated
 
 DETECTORS: Final[Sequence[Detector]] = (
     refused.detect,  # kubectl, Helm or the API server refuses a step
+    rights.detect,  # the user may not send a request
     stuck.detect,  # a rollout or a drain does not end
     unfinished.detect,  # a Job fails, or waits for a reason that the next three do not know
     cannot_start.detect,  # the pods of a template would start on no node
     not_created.detect,  # the API server refuses new pods
+    dead_webhooks.detect,  # a webhook that cannot be called refuses a write or its pods
     unplaced.detect,  # new pods get no node, or cannot start on it
     stuck.detect_waits,  # a command does not end, often because of one of the risks above
     shared_claims.detect,  # pods on two nodes may need the same volume
@@ -88,6 +94,7 @@ DETECTORS: Final[Sequence[Detector]] = (
     waiting_faults.detect,  # in an audit, a workload fails, or its rollout or scale-up would
     possible_rollouts.detect,  # a field that the input lacks may start a harmful rollout
     policies.detect,  # a policy or a webhook may refuse a write or its pods
+    not_validated.detect,  # nothing shows that the API server accepts a write
     earlier_state.detect,  # a written object may exist already, although the input lacks it
     unread.detect,  # objects of a kind that was not read may show a risk
     assumed_gates.detect,  # a feature gate that is assumed to be off may be on
@@ -172,7 +179,7 @@ def _without_idle_doubts(issues: Sequence[Issue]) -> Iterator[Issue]:
 def _keeps_from_completing(issue: Issue) -> bool:
     """Return whether an issue says that a change fails or may fail, apart from unread kinds."""
     is_about_places = isinstance(issue, Doubt) and issue.is_about_places
-    if is_about_places or _subject_of(issue) == policies.ABOUT_POLICY:
+    if is_about_places or _subject_of(issue) == ABOUT_ADMISSION:
         return False  # most such changes pass, so what else is unknown still matters
     if isinstance(issue, Doubt):
         return issue.is_about_outcome and not _subject_of(issue).startswith(ABOUT_UNREAD)

@@ -28,6 +28,10 @@ from kschedx.rows.row import Label, Row
 _UNKNOWN_FIELD_ROW: Final = Row(
     Label.WHY, "kubectl and a server-side apply refuse it, and other tools drop the field"
 )
+_BASE_IS_ASSUMED_ROW: Final = Row(
+    Label.NOTE,
+    "the base is assumed to be applied. If it was never applied, you can change the field back",
+)
 
 
 def refusals_in(plan: ApplyPlan) -> Iterator[Obstacle]:
@@ -37,6 +41,8 @@ def refusals_in(plan: ApplyPlan) -> Iterator[Obstacle]:
     for name, refused in refused_fields(plan):
         verb = certainty_verb(is_certain=not refused.has_exception)
         origin = replace(_refusal_origin(name, refused, verb), facts=RefusedChange(refused))
+        if plan.before.is_invented and refused.needs_recreation and not refused.has_exception:
+            origin = replace(origin, rows=(_BASE_IS_ASSUMED_ROW,))
         yield RiskTopic.IMMUTABLE_FIELD, origin
     for name, write in plan.sync.writes.items():
         for unknown in write.validation.ignored_by_server:
@@ -95,9 +101,8 @@ def _refusal_origin(name: ObjectName, invalid: InvalidField, verb: str = "would"
 def _not_served_origin(name: ObjectName, refused: InvalidField, plan: ApplyPlan) -> RiskOrigin:
     assert refused.remedy is not None
     manifest = plan.manifests.documents[name.as_tuple]
-    # The correction sets exactly one field, "apiVersion" or "kind". That is the one at fault.
-    (correction,) = refused.remedy.values
-    field, _ = correction
+    # A correction sets one field, "apiVersion" or "kind". That is the one at fault.
+    field = next((name for name, _ in refused.remedy.values), "kind")
     origin = replace(
         _refusal_origin(name, refused),
         suspect_fields=suspects.fields_at(field),

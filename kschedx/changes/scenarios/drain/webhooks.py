@@ -46,7 +46,7 @@ def _has_eviction_rule(hook: Webhook, *, general: bool) -> bool:
     """
     for rule in hook.rules:
         # An eviction is a CREATE request for the subresource pods/eviction.
-        if not rule.matches_creations:
+        if not rule.matches_core_creations:
             continue
         if _EVICTION in rule.resources:
             is_general = "*" in rule.resources

@@ -9,6 +9,7 @@ Differences: the typed pod has no `os`, so the rule on Windows is checked in the
 """
 
 from collections.abc import Iterator
+from typing import Final
 
 from kschedx.base.record import Record
 from kschedx.model.api.pod import Pod, ResourceRequirements
@@ -16,6 +17,9 @@ from kschedx.model.api.quantity import HUGEPAGES, Quantity, format_exact, schedu
 from kschedx.model.api.release import Release
 from kschedx.model.cluster.scheduling.accounting import supported_at_pod_level
 from kschedx.model.snapshot.admission.defaults import peak_totals
+
+_TESTS_INIT_LIMITS: Final = 38
+"""The first minor version with the gate PodLevelResourcesFixInitContainerLimits."""
 
 
 class PodLevelProblem(Record):
@@ -40,7 +44,7 @@ def pod_level_problems(pod: Pod, release: Release) -> Iterator[PodLevelProblem]:
                 message = f"spec.resources may have only cpu, memory and huge pages, not {name}"
                 yield PodLevelProblem((side, name), message)
     yield from _requests_against_limits(pod, stated)
-    yield from _pod_against_containers(pod, stated)
+    yield from _pod_against_containers(pod, stated, release)
 
 
 def _requests_against_limits(pod: Pod, stated: ResourceRequirements) -> Iterator[PodLevelProblem]:
@@ -62,7 +66,9 @@ def _requests_against_limits(pod: Pod, stated: ResourceRequirements) -> Iterator
             yield PodLevelProblem(("requests", name), message)
 
 
-def _pod_against_containers(pod: Pod, stated: ResourceRequirements) -> Iterator[PodLevelProblem]:
+def _pod_against_containers(
+    pod: Pod, stated: ResourceRequirements, release: Release
+) -> Iterator[PodLevelProblem]:
     """Yield the pod's requests and limits that are too low for its containers."""
     for name, total in sorted(peak_totals(pod, "requests").items()):
         if name in stated.requests and to_nano(total) > to_nano(stated.requests[name]):
@@ -71,7 +77,8 @@ def _pod_against_containers(pod: Pod, stated: ResourceRequirements) -> Iterator[
                 f"its containers request {_amount(name, total)} {name}, "
                 f"above the pod's request of {stated.requests[name]} in spec.resources",
             )
-    # Other limits may add up to more than the pod's. Init containers count only for huge pages.
+    # Other limits may add up to more than the pod's.
+    init_containers = pod.spec.init_containers if release.is_at_least(_TESTS_INIT_LIMITS) else ()
     total_limits = peak_totals(pod, "limits")
     for name, limit in sorted(stated.limits.items()):
         above_limit = f"above the pod's limit of {limit} in spec.resources"
@@ -81,7 +88,7 @@ def _pod_against_containers(pod: Pod, stated: ResourceRequirements) -> Iterator[
                 message = f"its containers have limits of {_amount(name, total)} {name}"
                 yield PodLevelProblem(("limits", name), f"{message}, {above_limit}")
             continue
-        for container in pod.spec.containers:
+        for container in (*pod.spec.containers, *init_containers):
             own_limit = container.resources.limits.get(name, 0)
             if to_nano(own_limit) > to_nano(limit):
                 message = f"container {container.name} has a {name} limit of {own_limit}"

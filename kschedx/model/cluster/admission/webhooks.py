@@ -34,7 +34,8 @@ class ConfiguredWebhook(NamedTuple):
     webhook: Webhook
 
 
-def _webhooks_in(snapshot: Snapshot) -> Iterator[ConfiguredWebhook]:
+def webhooks_in(snapshot: Snapshot) -> Iterator[ConfiguredWebhook]:
+    """Yield all webhooks, in the order in which the API server calls them."""
     for mutating in snapshot.all(MutatingWebhookConfiguration).values():
         yield from (ConfiguredWebhook(mutating, webhook) for webhook in mutating.webhooks)
     for validating in snapshot.all(ValidatingWebhookConfiguration).values():
@@ -43,7 +44,7 @@ def _webhooks_in(snapshot: Snapshot) -> Iterator[ConfiguredWebhook]:
 
 def webhooks_named(name: str, snapshot: Snapshot) -> list[ConfiguredWebhook]:
     """Return all webhooks with this name. There may be several, as with revisions of Istio."""
-    return [entry for entry in _webhooks_in(snapshot) if entry.webhook.name == name]
+    return [entry for entry in webhooks_in(snapshot) if entry.webhook.name == name]
 
 
 def namespace_named(name: str, snapshot: Snapshot) -> Namespace | None:
@@ -100,7 +101,7 @@ def webhooks_of_service(key: str, pod: Pod, snapshot: Snapshot) -> list[Configur
     if not key:  # it would match the webhooks that have a URL instead of a Service
         return []
     webhooks = []
-    for entry in _webhooks_in(snapshot):
+    for entry in webhooks_in(snapshot):
         needs_service = entry.webhook.service == key and entry.webhook.fails_closed
         if needs_service and is_called_for(entry.webhook, pod, snapshot) is not False:
             webhooks.append(entry)
@@ -130,11 +131,41 @@ def has_endpoint(key: str, snapshot: Snapshot) -> bool:
     return any(pod.ready and not pod.terminating for pod in service_pods(key, snapshot))
 
 
+def why_service_fails(webhook: Webhook, service: Service | None) -> str:
+    """Return a clause if this Service, or its absence, keeps the webhook from being called."""
+    if service is None:
+        return f"its Service {webhook.service} does not exist"
+    port = webhook.port
+    ports = {each.port for each in service.spec.ports}
+    if port and ports and port not in ports and service.spec.type != "ExternalName":
+        return f"its Service {webhook.service} has no port {port}"
+    return ""
+
+
+def why_unreachable(webhook: Webhook, snapshot: Snapshot) -> str:
+    """Return a clause if the input shows that a webhook has no endpoint; else empty."""
+    key = webhook.service
+    namespace = key.partition("/")[0]
+    service = snapshot.get(Service, key)
+    if service is None:
+        is_known = key and (
+            snapshot.was_read(Service, namespace) or snapshot.lacks_namespace(namespace)
+        )
+        return why_service_fails(webhook, None) if is_known else ""
+    if why := why_service_fails(webhook, service):
+        return why
+    has_pods = service.spec.selector and service.spec.type != "ExternalName"
+    sees_pods = snapshot.was_read(Pod, namespace) and not snapshot.coverage.lacks_pods
+    if has_pods and sees_pods and not has_endpoint(key, snapshot):
+        return f"its Service {key} has no Ready pod"
+    return ""
+
+
 def required_webhooks(snapshot: Snapshot) -> list[Webhook]:
     """Return the webhooks that are called for new pods and fail closed."""
     return [
         webhook
-        for _, webhook in _webhooks_in(snapshot)
+        for _, webhook in webhooks_in(snapshot)
         if webhook.matches_new_pods and webhook.fails_closed
     ]
 

@@ -11,6 +11,7 @@ from typing import Final
 from kschedx.advice.fixes import Fixes
 from kschedx.base.words import as_sentence, join_few_names
 from kschedx.changes.verdicts.assumption import assumption_rows, summary_rows
+from kschedx.changes.verdicts.evidence_rows import evidence_rows
 from kschedx.changes.verdicts.risk import Verdict
 from kschedx.findings.findings import Severity
 from kschedx.model.snapshot.field_path import ManifestField
@@ -77,6 +78,7 @@ def notes_section(report: CheckReport, *, shows_everything: bool) -> Section:
         assumed = summary_rows([item for item in report.assumptions if item.is_unread])
     notes += (f"it assumes {row.text}" for row in assumed)
     if shows_everything:
+        notes += (row.text for row in evidence_rows(report.writes))
         notes += (f"as in the base, {message}" for message in report.base_finding_messages)
     return section(Bullets([Line(note) for note in notes], prefix="note: "), name="Notes")
 

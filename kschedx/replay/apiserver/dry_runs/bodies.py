@@ -133,6 +133,31 @@ def dry_run_claims(workload: Value, question: DryRunQuestion) -> Iterator[Value]
         }
 
 
+def created_document(workload: Value, resource: str, namespace: str) -> Value | None:
+    """Return what a controller creates for a workload, by its resource; None if it is not known."""
+    question = DryRunQuestion("get", workload, namespace, claims_for="0")
+    if resource == "pods":
+        return dry_run_pod(workload, question)
+    if resource == "persistentvolumeclaims":
+        claims = list(dry_run_claims(workload, question))
+        if len(claims) != 1:
+            return None
+        metadata = {key: claims[0]["metadata"][key] for key in ("labels", "annotations")}
+        return claims[0] | {"metadata": metadata | {"namespace": namespace}}
+    if not (creator := _POD_CREATORS.get(str(workload.get("kind")))):
+        return None
+    job = value_at(workload, "spec.jobTemplate")
+    template = job or value_at(workload, "spec.template") or {}
+    metadata = {
+        "labels": value_at(template, "metadata.labels") or {},
+        # A ReplicaSet gets the annotations of its Deployment, and not those of the template.
+        "annotations": value_at(job or workload, "metadata.annotations") or {},
+        "namespace": namespace,
+    }
+    spec = job.get("spec") if job else {"template": template}
+    return {"apiVersion": creator[0], "kind": creator[1], "metadata": metadata, "spec": spec}
+
+
 def secrets_of(document: Any) -> set[str]:
     """Return the values that a message about an object must not show.
 

@@ -1,7 +1,7 @@
 """Server-side dry runs: what to ask the real API server about a write, and what its answer means.
 
-kschedx does not model webhooks and admission policies, so with `--dry-run=server` it asks the
-cluster. A user's change is first simulated once to collect a `DryRunQuestion` for each write. The
+kschedx does not model webhooks and admission policies, so it asks the cluster by
+dry runs. A user's change is first simulated once to collect a `DryRunQuestion` for each write. The
 questions are sent together, and later simulations find the answers in `Snapshot.dry_run_answers`.
 
 A dry run stores nothing, so the server judges each write without the change's earlier steps. A
@@ -13,7 +13,7 @@ the earlier steps.
 import json
 import re
 from collections.abc import Collection, Iterator
-from typing import Final, Literal
+from typing import Any, Final, Literal
 
 from kschedx.base.nested_values import value_at
 from kschedx.base.record import Record, replace
@@ -38,7 +38,8 @@ from kschedx.model.ecosystem.deploy_tools import KUBECTL, UNKNOWN_TOOL
 from kschedx.model.snapshot.admission.admit import Admission
 from kschedx.model.snapshot.admission.field_owners import CLIENT_SIDE_MANAGER
 from kschedx.model.snapshot.kinds import BY_TYPE
-from kschedx.model.snapshot.snapshot import Snapshot
+from kschedx.model.snapshot.served_api import ServedKind
+from kschedx.model.snapshot.snapshot import Snapshot, key_of
 from kschedx.replay.apiserver.dry_runs.earlier_steps import REFUSED_BY_QUOTA, EarlierSteps
 from kschedx.replay.apiserver.merging.differences import WRITABLE_METADATA
 from kschedx.replay.apiserver.method import ApplyMode, Verb, WriteMethod
@@ -48,7 +49,7 @@ from kschedx.replay.apiserver.proposal import Proposal
 from kschedx.replay.apiserver.validation.refusals import placeholders_in
 from kschedx.replay.apiserver.write import DryRunResult, Stored, Write
 
-DryRunVerb = Literal["create", "merge", "apply", "replace", "get"]
+DryRunVerb = Literal["create", "merge", "apply", "replace", "patch", "get"]
 _KUBECTL_MANAGERS: Final = {
     "apply": KUBECTL.field_manager,
     "create": "kubectl-create",
@@ -73,6 +74,10 @@ class DryRunQuestion(Struct, frozen=True):
 
     If it is None, the previous version comes from kubectl's last-applied annotation.
     """
+    is_last_stored: bool = False
+    """Whether `last` is the object as the server has just listed it, so that no GET is needed."""
+    patch: tuple[str, Any] = ("", None)
+    """For the verb "patch", which edits an object that was not read: the content type and body."""
     manager: str = ""
     forces_conflicts: bool = False
     knows_tool: bool = False
@@ -108,6 +113,8 @@ class DryRunAnswer(Record):
     """The reply for a pod of the workload's template; None if no pod was tried."""
     pod: Pod | None = None
     """That pod with the changes that admission has made, such as injected containers."""
+    is_default: bool = False
+    """Whether no option has asked for it. No pod is tried then, and no answer is no doubt."""
 
 
 def dry_run_question_for(
@@ -128,7 +135,8 @@ def dry_run_question_for(
     document = proposal.manifest or proposal.after.document
     last = proposal.last_applied
     is_result_exact = proposal.known_fields is Knowledge.WHOLE or is_edit
-    if verb == "merge" and proposal.before.document and is_result_exact:
+    is_merged = verb == "merge" and bool(proposal.before.document) and is_result_exact
+    if is_merged:
         # The merge has been computed already, so the patch is the difference of the two versions.
         document = proposal.after.document
         last = proposal.before.document
@@ -143,6 +151,7 @@ def dry_run_question_for(
     creates_pod = with_pod or (isinstance(new, Pod) and old is None)
     pod_spec = pod_spec_in(proposal.after.document) if creates_pod else None
 
+    is_as_listed = old is not None and first.get(type(old), key_of(old)) is old
     tool = method.tool or UNKNOWN_TOOL
     usual_manager = (
         _KUBECTL_MANAGERS[verb] if tool in (KUBECTL, UNKNOWN_TOOL) else tool.field_manager
@@ -152,6 +161,10 @@ def dry_run_question_for(
         document=_as_sent(document, method.added_metadata or {}),
         namespace=name.namespace,
         last=last and _as_sent(last, {}),
+        is_last_stored=is_merged
+        and is_edit
+        and is_as_listed
+        and proposal.known_fields is Knowledge.WHOLE,
         manager=method.manager or usual_manager,
         forces_conflicts=method.forces_conflicts,
         knows_tool=tool is not UNKNOWN_TOOL,
@@ -161,6 +174,14 @@ def dry_run_question_for(
         lacking=tuple(_references_to_new_objects(pod_spec, name.namespace, first, now)),
         claims_for=_pod_with_new_claims(write, first),
     )
+
+
+def question_for_patch(
+    kind: ServedKind, name: ObjectName, patch: tuple[str, Any], manager: str
+) -> DryRunQuestion:
+    """Return the dry run for a patch of an object that was not read, such as a ConfigMap."""
+    document = {"apiVersion": kind.api_version, "kind": kind.kind, "metadata": {"name": name.name}}
+    return DryRunQuestion("patch", document, name.namespace, patch=patch, manager=manager)
 
 
 def _verb_of(method: WriteMethod) -> DryRunVerb:
@@ -234,6 +255,8 @@ def with_dry_run_answer(
     """
     reply = answer.of_object
     result = DryRunResult(warnings=reply.warnings)
+    if answer.is_default and (why := _why_unanswered(reply)):
+        return replace(write, dry_run=replace(result, why_unanswered=why))
 
     # If kschedx's own model refuses the pod for the same reason, the server only confirms that.
     pod_reply = reply if isinstance(write.after.typed_object, Pod) else answer.pod_reply
@@ -259,7 +282,7 @@ def with_dry_run_answer(
         certain_problems = tuple(
             problem for problem in write.validation.problems if problem.is_certain
         )
-        result = replace(result, is_accepted=True)
+        result = replace(result, is_accepted=True, is_pod_untested=answer.is_default)
         if not is_confirmed:
             result = _with_pod_result(result, question, answer, steps_before_pod)
         validation = replace(write.validation, problems=certain_problems)
@@ -272,6 +295,17 @@ def with_dry_run_answer(
         result = replace(result, server_message=reply.message, lacks_right=lacks_right)
         return replace(write, validation=write.validation.with_problems([invalid]), dry_run=result)
     return replace(write, dry_run=replace(result, doubt=doubt))
+
+
+def _why_unanswered(reply: Reply) -> str:
+    """Return a clause if the server has not judged a request; else empty."""
+    if not reply.status:
+        return reply.message
+    is_unjudged = reply.message_matches("does not support dry run") or (
+        reply.is_server_fault
+        and not reply.message_matches("failed to create typed|calling webhook")
+    )
+    return f'it answers "{reply.message}"' if is_unjudged else ""
 
 
 def _is_about_variable(reply: Reply, document: Value) -> bool:

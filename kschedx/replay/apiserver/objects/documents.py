@@ -8,15 +8,18 @@ document, and finds parts of one.
 
 import json
 from base64 import b64encode
+from functools import cache
 from typing import Any
 
 from kschedx.base.nested_values import value_at
+from kschedx.base.record import replace
 from kschedx.input.files.old_versions import to_current_version, with_original_version
 from kschedx.model.api.convert import convert
 from kschedx.model.api.json_patch import as_document
 from kschedx.model.api.meta import Object, ObjectMeta
 from kschedx.model.api.release import Release
 from kschedx.model.api.schema import Value
+from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.snapshot.admission.defaults import apply_defaults
 from kschedx.model.snapshot.admission.field_owners import LAST_APPLIED
 
@@ -101,3 +104,14 @@ def _add_saved_fields(spec: Value, saved: Value) -> None:
                 _add_saved_fields(container, saved_by_name.get(container.get("name"), {}))
         elif isinstance(spec.setdefault(name, saved_value), dict):
             spec[name] = saved_value | spec[name]
+
+
+def untyped_object_for(name: ObjectName, document: Value) -> Object:
+    """Return an object of a kind without a type. It has only its metadata and its kind's name."""
+    metadata = replace(metadata_of(document).metadata, name=name.name, namespace=name.namespace)
+    return _class_for(name.kind)(metadata=metadata)
+
+
+@cache
+def _class_for(kind: str) -> type[Object]:
+    return type("UntypedObject", (Object,), {"kind_name": kind}, frozen=True, kw_only=True)

@@ -24,6 +24,7 @@ from kschedx.model.snapshot.admission.field_owners import (
     field_owners_in,
     last_applied_manifest,
 )
+from kschedx.model.snapshot.coverage import ABSENT, Found, Unknown
 from kschedx.model.snapshot.kinds import APPLIED_WORKLOADS, BY_TYPE
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.apiserver.objects.documents import (
@@ -47,6 +48,8 @@ class KnownObjects:
         """The objects that requests have written, without typed forms. NO_VERSION if deleted."""
         self._learned: dict[ObjectName, Value] = {}
         """The objects that were passed to `learn`. They take precedence over the snapshot."""
+        self._unfetched: dict[ObjectName, ABSENT | Unknown] = {}
+        """The objects that a live cluster was asked for, and has not returned."""
         self._last_manifests: dict[ObjectName, dict[str, Value]] = {}
         """For each object that was applied or created, the last manifest of each manager."""
         self._disowned: dict[ObjectName, frozenset[str]] = {}
@@ -63,6 +66,30 @@ class KnownObjects:
     def learn(self, named: RequestedObject) -> None:
         """Record `named.manifest` as the object that the cluster had before all requests."""
         self._learned[named.object_name] = dict(named.manifest or {})
+
+    def note_fetched(self, name: ObjectName, found: Found[Value]) -> None:
+        """Record what a live cluster has answered when it was asked for an object."""
+        if isinstance(found, dict):
+            self._learned.setdefault(name, found)
+        else:
+            self._unfetched[name] = found
+
+    def is_fetched_in_vain(self, name: ObjectName) -> bool:
+        """Return whether a live cluster has said that it lacks an object, which is still so."""
+        return self._unfetched.get(name) is ABSENT and not self.was_written(name)
+
+    def find_untyped(self, name: ObjectName) -> Found[Value]:
+        """Return an object of a kind that snapshots do not hold, as it was before all requests."""
+        found = self._learned.get(name) or self._first.find_untyped(*name.as_tuple)
+        return self._unfetched.get(name, found) if isinstance(found, Unknown) else found
+
+    def count_created(self, kind: str, namespace: str) -> int:
+        """Return how many objects of a kind without a type the requests have certainly added."""
+        return sum(
+            name.as_tuple[:2] == (kind, namespace) and self.find_untyped(name) is ABSENT
+            for name, version in self._written.items()
+            if version.document
+        )
 
     def was_written(self, name: ObjectName) -> bool:
         """Return whether a simulated request has written or deleted the object."""

@@ -32,6 +32,7 @@ _ACCEPTED_TYPES: Final[Mapping[str, tuple[str, tuple[type, ...]]]] = {
     "number": ("a number", (int, float)),
     "quantity": ("a quantity", (str, int, float)),
     "integer-or-string": ("a whole number or a string", (str, int)),
+    "int64-or-string": ("a whole number or a string", (str, int)),
     "[]": ("a list", (list, tuple)),
 }
 """For each type of a schema, its description in messages and the Python types that it accepts.
@@ -56,10 +57,12 @@ class _Place(NamedTuple):
 class SchemaCheck:
     """The result of comparing one object with its schema. The constructor runs the check.
 
-    For a custom kind, only the metadata is checked.
+    For a custom kind without a definition, only the metadata is checked.
     """
 
-    def __init__(self, document: Value, schema: Schema) -> None:
+    def __init__(self, document: Value, schema: Schema, minor: int | None = None) -> None:
+        """With `minor`, a field is unknown if that release of Kubernetes lacks it."""
+        self._minor = minor
         self.unknown: list[RuleViolation] = []
         """The fields that the schema lacks."""
         self.wrong_types: list[RuleViolation] = []
@@ -79,6 +82,8 @@ class SchemaCheck:
             path = *segments, str(key)
             if schema is ANY:  # no schema is known, as for a custom kind
                 yield key, self._check(member, _METADATA if key == "metadata" else ANY, path)
+            elif why := self._minor and schema.field_schema(key).why_absent_in(self._minor):
+                self.unknown.append(RuleViolation(path, f"is an unknown field: it {why}", key))
             elif schema.is_map or key in schema.fields:
                 yield key, self._check(member, schema.field_schema(key), path)
             else:

@@ -10,6 +10,7 @@ Differences: an address or a time zone needs only the right shape.
 
 import re
 from collections.abc import Callable
+from ipaddress import ip_network
 from typing import Final
 
 from kschedx.base.record import Record
@@ -96,6 +97,18 @@ ABSOLUTE_PATH: Final = _regex_format("a path that begins with /", "/.*")
 IP_ADDRESS: Final = _regex_format("an IP address", _ADDRESS)
 CLUSTER_IP: Final = _regex_format("an IP address or None", f"None|{_ADDRESS}")
 NETWORK: Final = _regex_format("a network such as 10.0.0.0/8", rf"\s*({_ADDRESS})/[0-9]{{1,3}}\s*")
+
+
+def _is_strict_network(text: str) -> bool:
+    try:
+        return "/" in text and not getattr(ip_network(text).network_address, "ipv4_mapped", None)
+    except ValueError:
+        return False
+
+
+STRICT_NETWORK: Final = StringFormat(
+    "a network without bits of a host or leading zeros, such as 10.20.0.0/24", _is_strict_network
+)
 RESOURCE_NAME: Final = _regex_format(
     "cpu, memory, ephemeral-storage, hugepages-SIZE or DOMAIN/NAME",
     "cpu|memory|ephemeral-storage|hugepages-.+|.+/.+",

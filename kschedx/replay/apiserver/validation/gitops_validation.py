@@ -12,12 +12,15 @@ from kschedx.base.nested_values import value_at
 from kschedx.base.record import replace
 from kschedx.input.repository.helm import UNKNOWN_VALUE
 from kschedx.model.api.schema import ANY, Value, gitops_schema_of
+from kschedx.replay.apiserver.definitions.lookup import Definitions
+from kschedx.replay.apiserver.proposal import Proposal
 from kschedx.replay.apiserver.validation.fields import SchemaCheck
 from kschedx.replay.apiserver.validation.formats import DNS_SUBDOMAIN
 from kschedx.replay.apiserver.validation.gitops_rules import RULES
-from kschedx.replay.apiserver.validation.refusals import is_placeholder
+from kschedx.replay.apiserver.validation.refusals import as_invalid, is_placeholder
 from kschedx.replay.apiserver.validation.rule_table import METADATA_RULES
 from kschedx.replay.apiserver.validation.rules import RuleViolation, TextRule, values_at
+from kschedx.replay.apiserver.write import Validation
 
 
 class Consequence(Enum):
@@ -41,6 +44,13 @@ _WITHOUT_BRACES: Final = {
 """The fields of an Application that name something. Others may pass a template on to a program."""
 
 
+_VERSIONS: Final = {
+    "HelmRelease": ("v2alpha1", "v2beta1", "v2beta2", "v2"),
+    "Kustomization": ("v1alpha1", "v1beta1", "v1beta2", "v1"),
+}
+"""The versions that Flux has had of each kind, oldest first. The rules are for the last."""
+
+
 class GitOpsFault(NamedTuple):
     """A field at fault, and what becomes of its object."""
 
@@ -48,12 +58,52 @@ class GitOpsFault(NamedTuple):
     consequence: Consequence
 
 
+def faults_by(definitions: Definitions, document: Value) -> list[GitOpsFault]:
+    """Return the faults of an object. Its definition, if there is one, says what is stored."""
+    found = definitions.look_up(str(document.get("apiVersion")), str(document.get("kind")))
+    # The objects may be meant for another cluster, which manages the one that was read.
+    if found.refusal and found.refusal.remedy and found.refusal.remedy.values:
+        why = f"is not served: {found.refusal.why}"
+        return [GitOpsFault(RuleViolation(("apiVersion",), why), Consequence.NOT_STORED)]
+    faults = faults_in(document)
+    if found.definition is None:
+        return faults
+    from kschedx.replay.apiserver.definitions.validation import certain_violations
+
+    checked = SchemaCheck(document, found.definition.schema)
+    refused = checked.wrong_types or certain_violations(found.definition, checked.pruned)
+    unknown = (field for field in checked.unknown if not field.judged_value.startswith("$"))
+    return _certain_and_distinct(
+        [
+            *(GitOpsFault(violation, Consequence.NOT_STORED) for violation in refused),
+            *(fault for fault in faults if fault.consequence is Consequence.NOT_DEPLOYED),
+            *(GitOpsFault(field, Consequence.UNKNOWN_FIELD) for field in unknown),
+        ]
+    )
+
+
+def _faults_in_other_version(document: Value) -> list[GitOpsFault]:
+    """Return what is wrong with an object whatever its version: a version or a type."""
+    kind = str(document.get("kind"))
+    group, _, version = str(document.get("apiVersion")).rpartition("/")
+    *older, newest = _VERSIONS[kind]
+    if version in older:  # a field has the same type in all versions that have it
+        checked = SchemaCheck(document, gitops_schema_of(f"{group}/{newest}", kind))
+        return _certain_and_distinct(
+            GitOpsFault(wrong, Consequence.NOT_STORED) for wrong in checked.wrong_types
+        )
+    if version[:2] > newest[:2] or version == newest:
+        return []  # a later release of the tool may have it
+    why = f"has the version {version}, which {kind} has never had: use {newest}"
+    return [GitOpsFault(RuleViolation(("apiVersion",), why), Consequence.NOT_STORED)]
+
+
 def faults_in(document: Value) -> list[GitOpsFault]:
-    """Return the faults of an object, one for each field; none if its version is not known."""
+    """Return the faults of an object by kschedx's own rules, one for each field."""
     kind = str(document.get("kind"))
     schema = gitops_schema_of(str(document.get("apiVersion")), kind)
     if schema is ANY:
-        return []
+        return _faults_in_other_version(document) if kind in _VERSIONS else []
     checked = SchemaCheck(document, schema)
     faults = [GitOpsFault(wrong, Consequence.NOT_STORED) for wrong in checked.wrong_types]
     faults += _broken_rules(kind, checked.pruned)
@@ -71,6 +121,22 @@ def faults_in(document: Value) -> list[GitOpsFault]:
     unknown = (field for field in checked.unknown if not field.judged_value.startswith("$"))
     faults += (GitOpsFault(field, Consequence.UNKNOWN_FIELD) for field in unknown)
     return _certain_and_distinct(faults)
+
+
+def validate_by_own_rules(proposal: Proposal) -> Validation:
+    """Return what these rules find in a write, in place of a definition that was not read."""
+    document = proposal.after.document
+    schema = gitops_schema_of(str(document.get("apiVersion")), str(document.get("kind")))
+    old_faults = faults_in(proposal.before.document) if proposal.before.document else []
+    faults = [fault for fault in faults_in(document) if fault not in old_faults]
+    refused = (each.violation for each in faults if each.consequence is Consequence.NOT_STORED)
+    unknown = (each.violation for each in faults if each.consequence is Consequence.UNKNOWN_FIELD)
+    why = next(
+        (f"{as_invalid(each).message}, unless a newer version has it" for each in unknown), ""
+    )
+    return Validation(
+        tuple(map(as_invalid, refused)), has_definition=schema is not ANY, why_untested=why
+    )
 
 
 def faults_in_name(document: Value) -> list[GitOpsFault]:
@@ -120,7 +186,7 @@ def _unfilled_actions(application: Value, *, uses_go_template: bool) -> Iterator
 
 
 def _broken_rules(kind: str, document: Value) -> Iterator[GitOpsFault]:
-    for row in RULES[kind]:
+    for row in RULES.get(kind, ()):
         consequence = Consequence.NOT_DEPLOYED if row.is_of_controller else Consequence.NOT_STORED
         yield from (GitOpsFault(violation, consequence) for violation in row.problems(document))
 

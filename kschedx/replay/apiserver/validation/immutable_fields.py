@@ -7,7 +7,7 @@ The new version is compared with the stored object, as far as the input shows th
 lacks many fields, and for those the new manifest is compared with the one that was applied last.
 """
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from typing import Any, Final
 
 from kschedx.base.nested_values import value_at
@@ -27,6 +27,7 @@ from kschedx.replay.apiserver.objects.documents import (
     typed_without_defaults,
     with_string_data_encoded,
 )
+from kschedx.replay.apiserver.objects.named import RequestedObject
 from kschedx.replay.apiserver.objects.version import Knowledge
 from kschedx.replay.apiserver.proposal import Proposal
 from kschedx.replay.apiserver.validation.claim_sizes import NEW_CLAIM_ADVICE
@@ -77,6 +78,22 @@ def refused_changes(proposal: Proposal, release: Release) -> Iterator[InvalidFie
     first_by_field = {refusal.top_field: refusal for refusal in reversed(refusals)}
     for refusal in first_by_field.values():
         yield _with_advice(refusal, proposal.requested_object.object_name)
+
+
+def fixed_fields_among(
+    changes: Iterable[FieldChange], named: RequestedObject, release: Release
+) -> Iterator[InvalidField]:
+    """Yield a possible refusal if a patch of an unread object sets a field that cannot change."""
+    rules = update_rules(f"{named.kind.name}.{named.group}".removesuffix("."), release.minor)
+    for change in changes if rules.refused else ():
+        old: Any = "old"
+        new: Any = "new"
+        for key in reversed(change.path):
+            old, new = {key: old}, {key: new}
+        if refused := next(_refused_between(rules, old, new), None):
+            why = "cannot be changed, and the stored object was not read"
+            yield InvalidField(".".join(refused.path), why, is_certain=False)
+            return
 
 
 def _displayed_values(change: FieldChange) -> Iterator[Any]:
@@ -170,8 +187,11 @@ def _dropped_versions(old: Value, new: Value) -> Iterator[InvalidField]:
     if not (isinstance(old_versions, list) and isinstance(new_versions, list) and new_versions):
         return
     new_names = [value_at(version, "name") for version in new_versions]
-    for version in old_versions:
-        if value_at(version, "storage") is True and (name := version.get("name")) not in new_names:
+    stored = [
+        version.get("name") for version in old_versions if value_at(version, "storage") is True
+    ]
+    for name in dict.fromkeys((*stored, *(value_at(old, "status.storedVersions") or ()))):
+        if name not in new_names:
             remedy = RefusalAdvice(
                 "Keep it until its objects are migrated and status.storedVersions lacks it"
             )

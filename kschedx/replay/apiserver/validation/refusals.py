@@ -7,8 +7,8 @@ single fields. An invalid value that the stored object has too is not reported.
 A problem with the fault `OF_PODS` does not stop the write: the server accepts the workload, and
 then refuses its pods.
 
-Differences: webhooks and admission policies are not asked, and of a custom kind without a type in
-kschedx only the metadata is looked at.
+Differences: webhooks and admission policies are not asked here. `definitions/` has the rules of
+custom kinds.
 """
 
 from collections.abc import Collection, Iterator
@@ -52,6 +52,7 @@ from kschedx.replay.apiserver.validation.services import (
     over_service_quota,
     refused_in_service,
     taken_node_ports,
+    unusable_address,
 )
 from kschedx.replay.apiserver.write import schema_in
 
@@ -113,6 +114,7 @@ def problems_of(
         metadata = replace(new.metadata, namespace=proposal.requested_object.object_name.namespace)
         service = replace(new, metadata=metadata)
         problems += taken_node_ports(service, cluster, leaving)
+        problems += unusable_address(service, cluster, leaving)
         problems += over_service_quota(service, proposal.after.document, cluster, leaving)
         problems += needs_dual_stack(proposal, cluster)
     if new is not None and not proposal.before.document:

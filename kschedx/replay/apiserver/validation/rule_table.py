@@ -366,6 +366,7 @@ _SOURCES_OF_METRICS: Final = ("ContainerResource", "External", "Object", "Pods",
 _TARGET_HAS_API_GROUP: Final = "!scaleTargetRef.kind=ReplicationController"
 """A `when` condition. A ReplicationController is in the core group, which has no name."""
 _HPA_SPEC: Final[Rules] = (
+    Between("minReplicas", 1, until_minor=36),  # the gate HPAScaleToZero
     Between("minReplicas"),
     Between("maxReplicas", 1),
     RelationRule(relations.check_replica_limits),
@@ -476,6 +477,9 @@ _NETWORKS: Final[Mapping[str, Rules]] = {
     "networking.v1.IPBlock": (
         TextRule("cidr", formats.NETWORK),
         TextRule("except.*", formats.NETWORK),
+        # The gate StrictIPCIDRValidation.
+        TextRule("cidr", formats.STRICT_NETWORK, since_minor=36),
+        TextRule("except.*", formats.STRICT_NETWORK, since_minor=36),
     ),
 }
 _RBAC: Final = "rbac.authorization.k8s.io"

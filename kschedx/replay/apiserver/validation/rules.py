@@ -74,7 +74,7 @@ class ValidationRule(Record, kw_only=True):
         path, _, values = self.when.lstrip("!").partition("=")
         state = "set"
         if values:
-            state = _join_with_or([value or "not set" for value in values.split("|")])
+            state = join_with_or([value or "not set" for value in values.split("|")])
         conjunction = "unless" if self.when.startswith("!") else "if"
         return f" {conjunction} {path} is {state}"
 
@@ -97,7 +97,7 @@ def is_set(value: Any) -> bool:
     return value not in (None, "", [])
 
 
-def _join_with_or(words: Any) -> str:
+def join_with_or(words: Any) -> str:
     """Return a list of words as text, such as "a, b or c"."""
     *first, last = words
     return f"{', '.join(first)} or {last}" if first else str(last)
@@ -172,7 +172,7 @@ class Choice(ValidationRule):
     def _problems(self, value: Value) -> Iterator[RuleViolation]:
         for segments, text in values_at(value, self.path):
             if text is not None and text not in self.words:
-                allowed = _join_with_or(filter(None, self.words))
+                allowed = join_with_or(filter(None, self.words))
                 yield RuleViolation(segments, f"must be {allowed}{self._condition}", text)
 
 
@@ -269,7 +269,7 @@ class OneOf(ValidationRule):
         if len(set_names) > 1:
             yield RuleViolation((set_names[1],), f"is not allowed beside {set_names[0]}")
         elif not (set_names or self.is_optional):
-            yield RuleViolation((), f"needs {_join_with_or(names)}", is_missing_field=True)
+            yield RuleViolation((), f"needs {join_with_or(names)}", is_missing_field=True)
 
 
 class Unique(ValidationRule):

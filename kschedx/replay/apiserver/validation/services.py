@@ -10,6 +10,7 @@ Differences: the ranges of addresses and node ports are options of the server, a
 """
 
 from collections.abc import Collection, Iterator
+from ipaddress import IPv4Address, IPv6Address, ip_address
 from typing import Final
 
 from kschedx.base.nested_values import value_at
@@ -153,6 +154,42 @@ def taken_node_ports(
     if key_of(service) not in stored and ports_are_unknown:
         why = "may be taken, which only a newer snapshot shows"
         yield InvalidField("spec.ports.nodePort", why, is_certain=False)
+
+
+def unusable_address(
+    service: Service, cluster: Snapshot, leaving: Collection[ObjectName]
+) -> Iterator[InvalidField]:
+    """Yield a refusal if a new Service asks for an address that is taken or may be out of range."""
+    stored = cluster.all(Service)
+    address = _address_of(service)
+    if address is None or key_of(service) in stored:
+        return
+    advice = RefusalAdvice("Leave clusterIP out, so that the cluster chooses one")
+    taken = {
+        other_address: other for other in stored.values() if (other_address := _address_of(other))
+    }
+    if other := taken.get(address):
+        why = f"is taken by Service {key_of(other)}"
+        yield InvalidField(
+            "spec.clusterIP", why, advice, is_certain=ObjectName.of(other) not in leaving
+        )
+    elif not cluster.is_invented and not any(_is_near(address, each) for each in taken):
+        why = (
+            "may be taken or outside the cluster's range, since no known Service has a similar one"
+        )
+        yield InvalidField("spec.clusterIP", why, advice, is_certain=False)
+
+
+def _address_of(service: Service) -> IPv4Address | IPv6Address | None:
+    try:
+        return ip_address(service.spec.cluster_ip)
+    except ValueError:
+        return None
+
+
+def _is_near(address: IPv4Address | IPv6Address, other: IPv4Address | IPv6Address) -> bool:
+    """Return whether two addresses differ only in their last byte, and so share any usual range."""
+    return address.packed[:-1] == other.packed[:-1]
 
 
 def over_service_quota(

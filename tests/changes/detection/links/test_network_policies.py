@@ -160,6 +160,7 @@ PLUGIN_CASES = {
 
 
 @pytest.mark.parametrize("name", PLUGIN_CASES)
+@pytest.mark.usefixtures("any_definition")
 def test_a_policy_of_a_plugin_is_a_doubt_if_it_selects_running_pods(name, tmp_path):
     PLUGIN_CASES[name].verify(tmp_path)
 

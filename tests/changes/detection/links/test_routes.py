@@ -83,6 +83,7 @@ CASES = {
 
 
 @pytest.mark.parametrize("name", CASES)
+@pytest.mark.usefixtures("any_definition")
 def test_every_command_gives_the_verdict(name, tmp_path):
     CASES[name].verify(tmp_path)
 

@@ -40,11 +40,11 @@ CASES: dict[str, Case] = {
     "a release before the recorded ones": (
         replace(TWO, version="v1.24.0"),
         [other("policy/v1beta1", "PodSecurityPolicy")],
-        [],
+        [("not-checked", "PodSecurityPolicy prod/x", "does not know its fields in policy/v1beta1")],
     ),
     "a custom group under k8s.io": (
         TWO,
         [other("snapshot.storage.k8s.io/v1beta1", "VolumeSnapshot")],
-        [],
+        [("not-checked", "VolumeSnapshot prod/x", "the CustomResourceDefinition was not read")],
     ),
 }

@@ -142,6 +142,7 @@ def test_new_level_is_tested_with_the_injected_containers(answer, name, level, e
 
 
 @pytest.mark.parametrize(("minimum", "verdict"), [("8", "Caution: "), ("2", "OK: ")])
+@pytest.mark.usefixtures("any_definition")
 def test_autoscaler_is_tested_with_a_workload_that_has_no_manifest(answer, minimum, verdict):
     objects = [node("n1"), VPA_WEBHOOK, *running(template(), {})]
 
