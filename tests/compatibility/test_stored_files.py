@@ -16,6 +16,7 @@ from kschedx.model.api.pod import _IMPLIED_BY_READY
 from kschedx.model.api.storage import PersistentVolumeClaim
 from kschedx.model.ecosystem.tool_options import ARGO_CD_FORCE
 from kschedx.model.snapshot.admission.object_options import ObjectOptions
+from kschedx.model.snapshot.served_api import SAVED_KIND, encode_api
 from tests.changes.detection.recordings import risks_of, tried
 
 FOLDER = Path(__file__).parents[1] / "fixtures" / "compatibility"
@@ -52,6 +53,7 @@ SNAPSHOTS = {
     "770f232b8/namespaces.json": ("770f232b8/namespaces.json", 0),
     "52a94e99f/references.json": ("52a94e99f/references.json", 1),
     "ae6eef0e6/configs.json": ("ae6eef0e6/configs.json", 0),
+    "9799e8fd2/definitions.json": ("9799e8fd2/definitions.json", 0),
 }
 
 
@@ -92,9 +94,12 @@ def test_old_snapshot_is_read_without_loss(name: str, capsys: pytest.CaptureFixt
     plain, pending = SNAPSHOTS[name]
     text = (FOLDER / plain).read_bytes()
     items = json.loads(gzip.decompress(text) if plain.endswith(".gz") else text)["items"]
-    opened = read_files([str(FOLDER / name)]).objects
+    snapshot = read_files([str(FOLDER / name)])
+    opened = snapshot.objects
+    served = [item for item in items if item["kind"] == SAVED_KIND]
 
-    written = content((item["kind"], as_rules_read_it(item)) for item in items)
+    assert list(map(json.loads, encode_api(snapshot.api))) == served
+    written = content((i["kind"], as_rules_read_it(i)) for i in items if i not in served)
     read = content(
         (kind.__name__, json.loads(msgspec.json.encode(facts_to_annotations(item))))
         for kind, by_key in opened.items()
@@ -299,3 +304,21 @@ def test_an_old_snapshot_says_which_secret_is_gone() -> None:
     cluster = "-f", str(FOLDER / "ae6eef0e6" / "configs.json")
 
     assert risks_of(tried(cluster, "kubectl rollout restart deploy/web")) == {"stuck default/web"}
+
+
+NO_PARTITION = (
+    "apiVersion: queue.example/v1\nkind: Topic\nmetadata: {name: a}\nspec: {partitions: 0}"
+)
+
+
+@pytest.mark.parametrize(
+    ("script", "reason"),
+    [
+        ("kubectl rollout restart deploy/web -n shop", "has no port 8443"),
+        (f"kubectl apply -n shop -f - <<E\n{NO_PARTITION}\nE", "at least 1"),
+    ],
+)
+def test_an_old_snapshot_has_definitions_and_the_ports_of_webhooks(script, reason) -> None:
+    cluster = "-f", str(FOLDER / "9799e8fd2" / "definitions.json")
+
+    assert reason in str(tried(cluster, script)["assessment"]["risks"])
