@@ -163,16 +163,17 @@ def test_check_points_at_the_line_and_names_the_nearest_field(tmp_path, monkeypa
     monkeypatch.chdir(tmp_path)
     (tmp_path / "crds").mkdir()
     others = [definition(kind=f"Other{number}") for number in range(3)]
-    own = definition(fields(shards=NUMBER | {"minimum": 1, "description": "a\n\nb: c"}))
+    shards = NUMBER | {"minimum": 1, "description": "a\n\nb: c"}
+    own = definition(fields(shards=shards, retention=NUMBER))
     (tmp_path / "crds/all.yaml").write_text(yaml.safe_dump_all([*others, own]))
     (tmp_path / ".kschedx.yaml").write_text("check: {definitions: [crds]}")
-    (tmp_path / "topic.yaml").write_text(yaml.safe_dump(topic({"shards": 0, "shard": 1})))
+    (tmp_path / "topic.yaml").write_text(yaml.safe_dump(topic({"shards": 0, "retension": 1})))
 
     screen = flat(ask("check", "--no-cluster", "--allow-empty", "topic.yaml").out)
 
     assert "topic.yaml:8:3" in screen
     assert "spec.shards must be at least 1" in screen
-    assert "spec.shard is an unknown field, and shards was probably meant" in screen
+    assert "spec.retension is an unknown field, and retention was probably meant" in screen
 
 
 def test_objects_without_a_definition_share_one_note(tmp_path):

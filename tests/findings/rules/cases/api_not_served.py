@@ -14,6 +14,12 @@ def refused(name: str, why: str) -> list[tuple[str, str, str]]:
 
 
 FLOW = other("flowcontrol.apiserver.k8s.io/v1beta3", "FlowSchema")
+
+
+def not_validated(name, why):
+    return [("not-checked", name, f"the API server may refuse {name}: {why}")]
+
+
 CASES: dict[str, Case] = {
     "a kind that is read": (
         TWO,
@@ -40,11 +46,13 @@ CASES: dict[str, Case] = {
     "a release before the recorded ones": (
         replace(TWO, version="v1.24.0"),
         [other("policy/v1beta1", "PodSecurityPolicy")],
-        [("not-checked", "PodSecurityPolicy prod/x", "does not know its fields in policy/v1beta1")],
+        not_validated(
+            "PodSecurityPolicy prod/x", "kschedx does not know its fields in policy/v1beta1"
+        ),
     ),
     "a custom group under k8s.io": (
         TWO,
         [other("snapshot.storage.k8s.io/v1beta1", "VolumeSnapshot")],
-        [("not-checked", "VolumeSnapshot prod/x", "the CustomResourceDefinition was not read")],
+        not_validated("VolumeSnapshot prod/x", "the CustomResourceDefinition was not read"),
     ),
 }
