@@ -65,7 +65,7 @@ CHANGES = {
     "a new Deployment": ("ok", apply(deployment("new"))),
     "a server-side apply": ("ok", apply(deployment("new"), verb="apply --server-side")),
     "a valid custom resource": ("ok", apply(widget(weight=3))),
-    "its namespace first": ("not-checked", apply(NAMESPACE, deployment("new", "fresh"))),
+    "its namespace first": ("ok", apply(NAMESPACE, deployment("new", "fresh"))),
     "its account first": ("ok", apply(ACCOUNT, deployment("new", serviceAccountName="robot"))),
     "its definition first": (
         "ok",
@@ -106,7 +106,6 @@ CHANGES = {
 REALLY = {
     "a webhook that is down": "refused",
     "intern: a new image": "ok",
-    "its namespace first": "ok",
 }
 """What happens where the dry run gives no answer."""
 
@@ -217,7 +216,7 @@ def assert_only_dry_runs(requests):
     assert all("dryRun=All" in each["requestURI"] for each in writes)
     assert {each["verb"] for each in writes} <= {"create", "update", "patch"}
     assert not any(each.get("objectRef", {}).get("subresource") for each in writes)
-    return writes
+    return [each for each in writes if "/selfsubjectaccessreviews" not in each["requestURI"]]
 
 
 def assert_keeps_fixes(shop, command, *words, user="asker"):
@@ -230,7 +229,7 @@ def assert_keeps_fixes(shop, command, *words, user="asker"):
         [(fix.action, fix.commands, fix.rows.get("Result")) for fix in Screen.of(out).fixes]
         for out in (plain or "none", asked or "none")
     )
-    assert [fix for fix in without if fix not in kept] == [], asked
+    assert [fix for fix in without if fix not in kept] == [], plain + asked
     return without, flat(asked)
 
 
@@ -366,11 +365,12 @@ def test_the_claims_of_a_stateful_set_are_tried(shop):
     assert "Create StorageClass gold" not in asked
 
 
-def test_without_the_options_nothing_is_written_and_no_secret_is_read(shop):
+def test_without_the_options_no_secret_is_sent_or_read(shop):
     said, requests = shop.ask("try", apply(needing("login", "passwrd"), WEAK))
 
     assert "--read-keys" in flat(said.out)
-    assert (assert_only_dry_runs(requests), secrets_read(requests)) == ([], [])
+    sent = [each["objectRef"]["resource"] for each in assert_only_dry_runs(requests)]
+    assert (sent, secrets_read(requests)) == (["deployments"], [])
 
 
 def test_a_dry_run_reads_no_secret_and_is_sent_once(shop):
@@ -386,7 +386,9 @@ def test_a_dry_run_reads_no_secret_and_is_sent_once(shop):
 
 
 def test_keys_are_read_by_name_and_send_no_write(shop):
-    _, requests = shop.ask("try", "--read-keys", apply(needing("login", "password")))
+    script = apply(needing("login", "password"))
+
+    _, requests = shop.ask("try", "--read-keys", "--dry-run=none", script)
 
     assert (assert_only_dry_runs(requests), secrets_read(requests)) == ([], ["login"])
 

@@ -79,7 +79,7 @@ def folder(binaries, tmp_path_factory):
 
 @pytest.fixture
 def said(folder, tmp_path, monkeypatch):
-    """Ask about a command, and check that it only reads and that the password stays hidden."""
+    """Ask about a command, and check that it changes nothing and that the password stays hidden."""
     monkeypatch.chdir(folder)
     monkeypatch.setenv("KUBECONFIG", "asker")
     monkeypatch.setattr(tempfile, "tempdir", str(tmp_path))
@@ -91,7 +91,10 @@ def said(folder, tmp_path, monkeypatch):
         files = (each.read_text("latin-1") for each in tmp_path.rglob("*") if each.is_file())
         assert not any(form in text for text in (out, err, *files) for form in FORMS)
         events = list(map(json.loads, (folder / "audit.log").read_text().splitlines()))
-        assert {each["verb"] for each in events} == {"get", "list"}
+        for write_event in (each for each in events if each["verb"] not in ("get", "list")):
+            assert "dryRun=All" in write_event["requestURI"]
+            assert not write_event["userAgent"].startswith("Helm")
+            assert write_event["objectRef"]["resource"] != "secrets"
         assert any(each["userAgent"].startswith("Helm") for each in events)
         return " ".join((out + err).split())
 

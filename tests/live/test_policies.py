@@ -1,5 +1,7 @@
-"""A change is a doubt exactly if the real policy refuses it, until a dry run has answered."""
+"""A change is OK exactly if the real policy accepts it, with and without a dry run."""
 
+import json
+import re
 import time
 
 import pytest
@@ -64,14 +66,16 @@ def is_refused(api, new):
 
 
 @pytest.mark.parametrize("name", CASES)
-def test_the_doubt_agrees_with_the_real_policy(name, server, tmp_path):
+def test_the_verdict_agrees_with_the_real_policy(name, server, tmp_path):
     case = CASES[name]
     install(server.api, case.policy, f"marker-{list(CASES).index(name)}")
     cluster = "--kubeconfig", str(server.kubeconfig)
 
     assert is_refused(server.api, case.new) is case.is_refused
     for report in both_reports(tmp_path, case.new, cluster=cluster):
-        assert ("policy rules" in messages(report, "may-be-refused")) is case.is_refused
+        is_named = re.search("policy rules|Policy 'rules'", json.dumps(report))
+        assert bool(is_named) is case.is_refused
+        assert (report["assessment"]["verdict"] == "ok") is not case.is_refused
     for report in both_reports(tmp_path, case.new, cluster=(*cluster, "--dry-run=server")):
         is_found = report["assessment"]["verdict"] in ("refused", "stuck")
         assert (is_found or bool(messages(report, "may-be-refused"))) is case.is_refused

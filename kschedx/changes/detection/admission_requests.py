@@ -76,6 +76,10 @@ class SeenRequest(Record):
         return self.is_by_controller and {"pods", _CLAIMS}.isdisjoint(self.request.resources)
 
     @property
+    def is_pod_of_controller(self) -> bool:
+        return self.is_by_controller and "pods" in self.request.resources
+
+    @property
     def is_answered(self) -> bool:
         """Whether a dry run has settled the request, or has led to a doubt of its own."""
         result = self.write.dry_run

@@ -18,6 +18,7 @@ from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.cluster.workloads.ownership import Owner
 from kschedx.model.snapshot.kinds import WORKLOADS_BY_NAME
 from kschedx.replay.simulate.effect import BARE_POD, Effect
+from kschedx.replay.simulate.refusals import DeniedPods
 from kschedx.rows.row import Row
 
 DRAIN: Final = "drain"
@@ -298,6 +299,8 @@ class Risk(Record):
     topic: RiskTopic = RiskTopic.OTHER
     origin: RiskOrigin | None = None
     """The object written by the change that causes the risk; None if no single one does."""
+    denied_pods: DeniedPods | None = None
+    """The pods that admission refuses, although the simulation has created them; else None."""
     affected_objects: tuple[ObjectName, ...] = ()
     """The objects that a risk without a workload concerns, such as deleted claims."""
 

@@ -189,7 +189,7 @@ def _send_dry_runs(
     def ask(question_and_kind: tuple[DryRunQuestion, ServedKind | None]) -> DryRunAnswer:
         question, kind = question_and_kind
         if kind is None:
-            answer = DryRunAnswer(Reply(0, "the server is not known to have its kind yet"))
+            answer = DryRunAnswer(_reply_without_kind(question, sender.definitions))
         elif kind.api_version not in local_versions:
             why = "its API is aggregated or does not answer, so it is not asked"
             answer = DryRunAnswer(Reply(0, why))
@@ -202,6 +202,14 @@ def _send_dry_runs(
     sent = in_parallel(ask, list(zip(to_send, kinds, strict=True)), MAX_PARALLEL_REQUESTS)
     answers = dict.fromkeys(questions, too_many) | dict(zip(questions, sent, strict=False))
     return {key: replace(each, is_default=sender.is_default) for key, each in answers.items()}
+
+
+def _reply_without_kind(question: DryRunQuestion, definitions: Definitions) -> Reply:
+    """Return what stands for the server's reply if it is not known to serve an object's kind."""
+    api_version, kind = _api_version_of(question), str(question.document.get("kind"))
+    if definitions.is_missing(api_version, kind):
+        return Reply(HTTPStatus.NOT_FOUND, f"the server has no kind {kind} in {api_version}")
+    return Reply(0, "the server is not known to have its kind")
 
 
 def _takes_dry_runs(sender: _Sender, api_version: str) -> bool:

@@ -7,7 +7,7 @@ and the indexes of an earlier one. What a single simulation changes is in its `W
 
 import copy
 import sys
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from functools import cached_property, lru_cache
 from types import MappingProxyType
 from typing import Final, Self
@@ -23,7 +23,7 @@ from kschedx.replay.autoscalers.factory import Autoscaling
 from kschedx.replay.engine.scheduler import Ability, Decisions, Scheduler
 from kschedx.replay.simulate.actors import Actors
 from kschedx.replay.simulate.initial_state import InitialState
-from kschedx.replay.simulate.refusals import Refusals
+from kschedx.replay.simulate.refusals import DeniedPods, Refusals
 
 _MAX_CACHED_KEYS: Final = 16384
 """Maximum number of pods whose equivalence key is cached."""
@@ -117,6 +117,13 @@ class ControlPlane:
         other.__dict__.pop("without_ties", None)  # this cached property uses the old caches
         other.decisions = self._new_decisions()
         other.views = SharedViews(self.scheduler.accounting)
+        return other
+
+    def with_denied(self, denied: Iterable[DeniedPods]) -> Self:
+        """Return a copy of the control plane whose API server also refuses these pods."""
+        other = copy.copy(self)
+        other.__dict__.pop("without_ties", None)  # this cached property has the old refusals
+        other.refusals = self.refusals.with_denied(denied)
         return other
 
     @cached_property

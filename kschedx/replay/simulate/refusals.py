@@ -6,10 +6,11 @@ as the denial by a webhook, which no replay can reproduce. A report is about one
 time, so for a new pod it may still hold, have ended, or be uncertain.
 """
 
-from collections.abc import Iterator
+import copy
+from collections.abc import Iterable, Iterator, Mapping
 from functools import cache
 from itertools import groupby
-from typing import Any, NamedTuple
+from typing import Any, NamedTuple, Self
 
 from kschedx.base.record import replace
 from kschedx.model.api.meta import Object
@@ -73,6 +74,16 @@ class _ReportedRefusal(NamedTuple):
     """Whether the refusal comes from a quota whose status overstates the usage."""
 
 
+class DeniedPods(NamedTuple):
+    """A version of a workload whose pods a policy or a webhook certainly refuses."""
+
+    workload: Workload
+    reason: str
+
+    def __hash__(self) -> int:
+        return hash(self.reason)  # a workload has no hash
+
+
 class Refusals:
     """Tells why new pods would be refused. All simulations of a cluster share one instance.
 
@@ -85,6 +96,13 @@ class Refusals:
         self._server = server
         self._report_for = cache(self._find_report)
         self._failing_webhooks = cache(self._find_failing_webhooks)
+        self.denied: Mapping[Owner, DeniedPods] = {}
+        """What only the written documents show, so that a first simulation has to find it."""
+
+    def with_denied(self, denied: Iterable[DeniedPods]) -> Self:
+        other = copy.copy(self)
+        other.denied = {**self.denied, **{Owner.of(each.workload): each for each in denied}}
+        return other
 
     def for_workload(
         self, item: Object, admission: Admission, reporter: Owner | None = None
@@ -106,6 +124,9 @@ class Refusals:
         """
         replayed = list(creation_refusals(pod, admission, source))
         yield from replayed
+        if (denied := self.denied.get(owner)) and not self._changes(denied.workload, source):
+            yield dry_run_refusal(denied.reason, "")
+            return
         dry_run = self._dry_run_result(owner, source, admission.snapshot)
         # The server has refused the pod, or its reply has left open whether it would.
         if dry_run and (dry_run.pod_refusal or dry_run.doubt):
@@ -186,6 +207,12 @@ class Refusals:
         old = self._snapshot.get(ResourceQuota, quota_key)
         new = now.get(ResourceQuota, quota_key)
         return old is not None and (new is None or new.metadata.uid != old.metadata.uid)
+
+    def _changes(self, workload: Workload, source: Object) -> bool:
+        """Return whether `source` has another template than `workload`, in the fields of pods."""
+        if isinstance(source, Revision) and Owner.of(source) != Owner.of(workload):
+            return bool(changes_since(source, workload, self._snapshot))
+        return bool(template_changes(workload.template, template_of(source)))
 
     def _template_differs(self, stored: Workload, source: Object, *, is_revision: bool) -> bool:
         """Return whether `source` has another template than `stored`, apart from a restart."""

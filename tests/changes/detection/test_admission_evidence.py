@@ -79,7 +79,18 @@ def test_running_pods_prove_nothing_of_a_newer_policy(expression, year, expected
 
     for report in (tried(cluster, script), report_of("check", "--all", "--no-config", *cluster)):
         issues = *report["assessment"]["risks"], *report["assessment"]["doubts"]
-        assert "".join(each["code"] for each in issues if "policy" in each["message"]) == expected
+        codes = "".join(each["code"] for each in issues if "policy" in each["message"])
+        assert codes.replace("loss", "stuck") == expected  # deleted pods do not come back
+
+
+@pytest.mark.parametrize("dead", [False, True])
+def test_refused_pods_do_not_count_as_ready(dead, tmp_path):
+    rules = [calling()] if dead else policy(LIMITS, PODS)
+    cluster = running(tmp_path, NAMESPACE, RUNNING, *rules)
+
+    report = tried(cluster, "kubectl delete pods --all -n prod")
+
+    assert [each["after"]["max"] for each in report["effects"]] == [0]
 
 
 @pytest.mark.parametrize(("labels", "is_denied"), [({}, True), ({"team": "a"}, False)])

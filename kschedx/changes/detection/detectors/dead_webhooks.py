@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from kschedx.base.record import replace
 from kschedx.changes.deploy.accounting import without_api_group
-from kschedx.changes.detection.detectors.policies import risk_of_refused_request
+from kschedx.changes.detection.detectors.policies import is_simulated, risk_of_refused_request
 from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.verdicts.origin import ABOUT_ADMISSION, RiskOrigin
 from kschedx.changes.verdicts.risk import Doubt, DoubtCode, Issue, Risk, RiskCode, RiskTopic
@@ -125,9 +125,10 @@ def _refused_requests(dead: Sequence[_DeadWebhook], change: ChangeResult) -> Ite
 
 
 def _is_left_to_simulation(webhook: Webhook, seen: SeenRequest, change: ChangeResult) -> bool:
-    """Return whether a controller retries a pod, while the webhook's own may be about to start."""
-    is_retried = seen.is_by_controller and "pods" in seen.request.resources
-    return is_retried and webhook in webhooks_without_endpoint(change.before)
+    """Return whether the simulation has dealt with the refusal of a controller's pod."""
+    # The controller tries again, and the webhook's own pods may be about to start.
+    may_start = seen.is_pod_of_controller and webhook in webhooks_without_endpoint(change.before)
+    return may_start or is_simulated(seen, change)
 
 
 def _may_come_back(webhook: Webhook, change: ChangeResult) -> bool:

@@ -12,8 +12,10 @@ from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.verdicts.origin import ABOUT_ADMISSION, RiskOrigin
 from kschedx.changes.verdicts.risk import Doubt, DoubtCode, Issue, Risk, RiskCode, RiskTopic
 from kschedx.model.api.webhooks import ValidatingAdmissionPolicy, ValidatingWebhookConfiguration
+from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.apiserver.write import Write
+from kschedx.replay.simulate.refusals import DeniedPods
 from kschedx.rows.row import Label, Row
 
 if TYPE_CHECKING:
@@ -32,6 +34,8 @@ def detect(change: ChangeResult) -> Iterator[Issue]:
 
     for refusals in possible_refusals(change):
         first = refusals[0]
+        if is_simulated(first.seen, change):
+            continue
         issue = _risk_of(first) if first.is_certain else _doubt_about(refusals, cluster)
         yield replace(issue, script_line=change.line_of(first.seen.write))
 
@@ -49,9 +53,20 @@ def _risk_of(refusal: PossibleRefusal) -> Risk:
 
 def risk_of_refused_request(seen: SeenRequest, origin: RiskOrigin) -> Risk:
     """Return the risk that admission certainly refuses a request."""
+    workload = seen.write.after.typed_object
+    stuck = Risk.of(RiskCode.STUCK, RiskTopic.POD_REFUSED, origin)
+    if seen.is_pod_of_controller and isinstance(workload, Workload):
+        return replace(stuck, denied_pods=DeniedPods(workload, origin.label))
     if seen.is_by_controller or seen.is_eviction:
-        return Risk.of(RiskCode.STUCK, RiskTopic.POD_REFUSED, origin)
+        return stuck
     return Risk.of(RiskCode.REFUSED, RiskTopic.INVALID_VALUE, origin)
+
+
+def is_simulated(seen: SeenRequest, change: ChangeResult) -> bool:
+    """Return whether the simulation has refused this pod, so that its own risks report that."""
+    denied = change.control_plane.refusals.denied.values()
+    workload = seen.write.after.typed_object
+    return seen.is_pod_of_controller and any(each.workload == workload for each in denied)
 
 
 def risk_of_refused_pods(write: Write) -> Risk:

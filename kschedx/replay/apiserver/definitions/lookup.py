@@ -93,6 +93,11 @@ class Definitions:
             return built_in_kind(api_version, kind)
         return (self._cluster.api.kinds_in(api_version) or {}).get(kind)
 
+    def is_missing(self, api_version: str, kind: str) -> bool:
+        """Return whether the real cluster is known not to serve a kind before the change."""
+        served = self._cluster.api.kinds_in(api_version)
+        return served is not None and kind not in served
+
     def kinds_named(self, word: str) -> Iterator[ServedKind]:
         """Yield the kinds that kubectl knows by a word, such as "cert", the best first."""
         name, _, qualifier = word.lower().partition(".")
@@ -120,7 +125,7 @@ class Definitions:
         key = api_version.rpartition("/")[0], kind
         cluster = self._cluster
         served = cluster.api.kinds_in(api_version)
-        is_missing = served is not None and kind not in served
+        is_missing = self.is_missing(api_version, kind)
         if written := self._written.get(key):
             if is_missing and key not in self._established:
                 why = f"the cluster does not serve {kind} in {api_version} yet"

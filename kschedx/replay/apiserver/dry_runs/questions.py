@@ -299,7 +299,7 @@ def with_dry_run_answer(
 
 def _why_unanswered(reply: Reply) -> str:
     """Return a clause if the server has not judged a request; else empty."""
-    if not reply.status:
+    if not reply.status or reply.message_matches("^the server has no kind"):
         return reply.message
     is_unjudged = reply.message_matches("does not support dry run") or (
         reply.is_server_fault
