@@ -247,3 +247,14 @@ def test_helm_needs_to_write_its_record(shop):
     _, screen, _ = shop.ask("try", "helm install note ./note -n shop", token="writer")
 
     assert "does not let you create secrets" in screen
+
+
+def test_a_secret_of_running_pods_keeps_its_type(shop):
+    login = named("Secret", "login", type="Opaque")
+    needing = deployment("user", container={"envFrom": [{"secretRef": {"name": "login"}}]})
+    shop.run(f"{apply(login, needing)}\nkubectl rollout status deploy/user -n shop --timeout=90s")
+    other = apply(login | {"type": "example.com/login"})
+
+    assert "cannot be changed from Opaque" in shop.ask("try", other)[1]
+    for script in (apply(login), f"kubectl delete secret login -n shop\n{other}"):
+        assert "Refused" not in shop.ask("try", script)[1]

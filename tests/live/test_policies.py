@@ -73,7 +73,7 @@ def test_the_verdict_agrees_with_the_real_policy(name, server, tmp_path):
 
     assert is_refused(server.api, case.new) is case.is_refused
     for report in both_reports(tmp_path, case.new, cluster=cluster):
-        is_named = re.search("policy rules|Policy 'rules'", json.dumps(report))
+        is_named = re.search("policy rules|Policy 'rules'", json.dumps(report["assessment"]))
         assert bool(is_named) is case.is_refused
         assert (report["assessment"]["verdict"] == "ok") is not case.is_refused
     for report in both_reports(tmp_path, case.new, cluster=(*cluster, "--dry-run=server")):

@@ -28,6 +28,7 @@ from kschedx.cli.arguments.options import ServerQueryOptions
 from kschedx.cli.sources.rights import review_rights
 from kschedx.input.live.access import ClusterAccess
 from kschedx.input.live.client import ClusterConnection
+from kschedx.input.live.config_objects import secret_types
 from kschedx.input.live.single_objects import (
     MAX_PARALLEL_REQUESTS,
     core_kind,
@@ -41,7 +42,9 @@ from kschedx.input.live.threads import in_parallel
 from kschedx.input.repository.masking import mask_secrets, without_base_64, without_dumps
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.reply import Reply
+from kschedx.model.api.saved_facts import RequiredObject
 from kschedx.model.api.schema import Value
+from kschedx.model.cluster.startup.required_objects import required_by_ready_pods
 from kschedx.model.snapshot.served_api import ServedKind
 from kschedx.model.snapshot.server_review import NeededRight
 from kschedx.model.snapshot.snapshot import Snapshot
@@ -105,12 +108,27 @@ def with_server_answers(  # noqa: PLR0917
                 is_default=default is not None,
                 may_be_reader=default is not None and default.may_be_reader,
             )
+            if default is not None and not review.why_unsent:
+                review = replace(review, secret_types=_types_of_secrets(writes, snapshot, cluster))
             snapshot = replace(snapshot, server_review=review)
             sends = not review.why_unsent and (default is None or bool(rights))
         if sends:
             sender = _Sender(cluster, Definitions(snapshot), is_default=default is not None)
             snapshot = _with_dry_runs(snapshot, writes, sender, on_progress)
     return snapshot
+
+
+def _types_of_secrets(
+    writes: Sequence[Write], snapshot: Snapshot, cluster: ClusterConnection
+) -> dict[tuple[str, str, str], str]:
+    # Asking for others would tell the author of a change which Secrets exist.
+    names = [
+        name
+        for name in dict.fromkeys(write.name for write in writes if write.name.kind == "Secret")
+        if RequiredObject(name.kind, name.name) in required_by_ready_pods(snapshot, name.namespace)
+    ]
+    found = secret_types(cluster, names[:_MAX_OBJECTS])
+    return {name.as_tuple: each for name, each in found.items()}
 
 
 def _with_keys(snapshot: Snapshot, writes: Sequence[Write], cluster: ClusterConnection) -> Snapshot:

@@ -91,6 +91,12 @@ class ConfigFinder:
             self._closed_namespaces.add(names[0].namespace)
 
 
+def secret_types(cluster: ClusterConnection, names: Sequence[ObjectName]) -> dict[ObjectName, str]:
+    """Return the type of each Secret that exists and that the user may get."""
+    types = in_parallel(_TableReader(cluster).type_of, names, MAX_PARALLEL_REQUESTS)
+    return {name: found for name, found in zip(names, types, strict=True) if found}
+
+
 class _TableReader:
     """Sends the requests. Its methods raise KschedxError if the server keeps failing."""
 
@@ -119,10 +125,22 @@ class _TableReader:
         except UnreadableError:
             return None
 
+    def type_of(self, name: ObjectName) -> str:
+        """Return the type of a Secret; empty if the server does not tell."""
+        path = path_of(core_kind(name.kind), name.namespace, name.name)
+        try:
+            rows = self._read_rows(path) if path else ()
+        except UnreadableError, KschedxError:
+            return ""
+        return "".join(str(cell) for row in rows for cell in row.cells[1:2])
+
     def _read_names(self, path: str) -> frozenset[str]:
-        def decode(answer: HttpResponse) -> frozenset[str]:
+        return frozenset(str(cell) for row in self._read_rows(path) for cell in row.cells[:1])
+
+    def _read_rows(self, path: str) -> Sequence[_Row]:
+        def decode(answer: HttpResponse) -> Sequence[_Row]:
             table = msgspec.json.decode(read_whole_body(answer, self._display_name), type=_Table)
-            return frozenset(str(cell) for row in table.rows or () for cell in row.cells[:1])
+            return table.rows or ()
 
         try:
             return self._reader.get(

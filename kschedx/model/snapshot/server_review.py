@@ -1,8 +1,9 @@
 """What a live cluster has said about the user's rights for the requests of a change."""
 
+from collections.abc import Mapping
 from typing import NamedTuple
 
-from kschedx.base.record import Record
+from kschedx.base.record import Record, field
 
 
 class NeededRight(NamedTuple):
@@ -37,3 +38,5 @@ class ServerReview(Record):
     """The missing rights for which the change is refused. A reader has none here."""
     why_unsent: str = ""
     """A sentence on why no dry run was sent at all; else empty."""
+    secret_types: Mapping[tuple[str, str, str], str] = field(default_factory=dict)
+    """The stored types of the written Secrets that running pods need. No dry run tests these."""

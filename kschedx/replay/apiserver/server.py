@@ -73,7 +73,11 @@ from kschedx.replay.apiserver.proposal import Proposal
 from kschedx.replay.apiserver.validation.fields import SchemaCheck
 from kschedx.replay.apiserver.validation.manifests import ManifestCheck, minor_for_fields
 from kschedx.replay.apiserver.validation.object_counts import over_count_quota
-from kschedx.replay.apiserver.validation.refusals import as_invalid, problems_of
+from kschedx.replay.apiserver.validation.refusals import (
+    as_invalid,
+    other_type_of_secret,
+    problems_of,
+)
 from kschedx.replay.apiserver.write import (
     Deleted,
     DryRunResult,
@@ -430,6 +434,8 @@ class Server:
             to_validate = to_validate.with_typed_object(self.snapshot, self.release)
         problems = problems_of(to_validate, self.snapshot, self.release, self.leaving)
         problems += self._over_count_quota(named, to_validate)
+        if named.object_name not in self.touched:
+            problems += other_type_of_secret(to_validate, self.initial)
         if not validation.refusals:
             by_definition = self._validate_custom_resource(to_validate)
             problems += by_definition.problems

@@ -98,6 +98,15 @@ def placeholders_in(value: Any) -> set[str]:
     return {match[0] for match in _PLACEHOLDER.finditer(str(value))}
 
 
+def other_type_of_secret(proposal: Proposal, cluster: Snapshot) -> Iterator[InvalidField]:
+    """Yield a refusal if a Secret states another type than the live cluster has shown."""
+    types = cluster.server_review.secret_types if cluster.server_review else {}
+    old = types.get(proposal.requested_object.object_name.as_tuple)
+    new = proposal.after.document.get("type")
+    if old and new and new != old and not proposal.before.document:
+        yield InvalidField("type", f"cannot be changed from {old}", needs_recreation=True)
+
+
 def problems_of(
     proposal: Proposal, cluster: Snapshot, release: Release, leaving: Collection[ObjectName]
 ) -> list[InvalidField]:
