@@ -21,6 +21,8 @@ WRITABLE_METADATA: Final = ("labels", "annotations", "finalizers", "ownerReferen
 """The fields of an existing object's metadata that a request can change."""
 NON_CONTENT_FIELDS: Final = ("apiVersion", "kind", "metadata", "status")
 """The top-level fields that are not part of an object's content, unlike `spec` or `data`."""
+_SCHEMA_OF_DEFINITION: Final = "apiextensions.v1.CustomResourceValidation"
+"""The type that counts as one field. It has thousands, and no rule tells them apart."""
 _ORDERED_ITEM_TYPES: Final = ("Container", "EnvVar")
 """The types of list items whose order matters, although their lists are merged by key."""
 
@@ -66,7 +68,9 @@ def _differences(old: Any, new: Any, schema: Schema, path: Address[str]) -> Iter
         # Fill in the defaults, so that stating or omitting one does not count as a change.
         old = normalize_pod_spec(old)
         new = normalize_pod_spec(new)
-    if isinstance(old, dict | None) and isinstance(new, dict | None):
+    if schema.type == _SCHEMA_OF_DEFINITION:
+        yield FieldChange(path, old, new)
+    elif isinstance(old, dict | None) and isinstance(new, dict | None):
         yield from _differences_in_mapping(old, new, schema, path)
     elif isinstance(old, list | None) and isinstance(new, list | None):
         yield from _differences_in_list(old or [], new or [], schema, path)
