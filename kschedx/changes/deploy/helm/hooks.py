@@ -150,7 +150,8 @@ class HookRunner(Record):
         if self.last_revision is not None:
             named = replace(named, earlier_run=self.last_revision.succeeded_hook(name))
         write = WriteManifests(**self.part_fields(named), method=method)
-        if not has_name or (hook.is_awaited and not is_left):  # only a creation can use `generateName`
+        # Only a creation can use `generateName`.
+        if not has_name or (hook.is_awaited and not is_left):
             write = replace(write, kubectl_verb=Verb.CREATE)
         return (yield from self._run(write))
 
