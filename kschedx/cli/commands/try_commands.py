@@ -149,7 +149,11 @@ def try_commands(
         given_definitions=read_definitions(definitions or (), sources),
     )
     snapshot = live.add_answers_for_script(
-        asking, snapshot, lambda asked: requests_of_script(asked, script, setup), display
+        asking,
+        snapshot,
+        lambda asked: requests_of_script(asked, script, setup),
+        display,
+        setup.config_finder,
     )
     # These are imported while the server answers.
     from kschedx.answers.any_change.script import try_script

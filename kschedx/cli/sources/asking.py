@@ -28,7 +28,7 @@ from kschedx.cli.arguments.options import ServerQueryOptions
 from kschedx.cli.sources.rights import review_rights
 from kschedx.input.live.access import ClusterAccess
 from kschedx.input.live.client import ClusterConnection
-from kschedx.input.live.config_objects import secret_types
+from kschedx.input.live.config_objects import ConfigFinder
 from kschedx.input.live.single_objects import (
     MAX_PARALLEL_REQUESTS,
     core_kind,
@@ -82,6 +82,7 @@ class DefaultDryRun(Record):
 
     may_be_reader: bool
     """False if --as names the user, whose missing rights then always count."""
+    config_finder: ConfigFinder | None
 
 
 def with_server_answers(  # noqa: PLR0917
@@ -108,8 +109,9 @@ def with_server_answers(  # noqa: PLR0917
                 is_default=default is not None,
                 may_be_reader=default is not None and default.may_be_reader,
             )
-            if default is not None and not review.why_unsent:
-                review = replace(review, secret_types=_types_of_secrets(writes, snapshot, cluster))
+            if default and default.config_finder and not review.why_unsent:
+                types = _types_of_secrets(writes, snapshot, default.config_finder)
+                review = replace(review, secret_types=types)
             snapshot = replace(snapshot, server_review=review)
             sends = not review.why_unsent and (default is None or bool(rights))
         if sends:
@@ -119,7 +121,7 @@ def with_server_answers(  # noqa: PLR0917
 
 
 def _types_of_secrets(
-    writes: Sequence[Write], snapshot: Snapshot, cluster: ClusterConnection
+    writes: Sequence[Write], snapshot: Snapshot, finder: ConfigFinder
 ) -> dict[tuple[str, str, str], str]:
     # Asking for others would tell the author of a change which Secrets exist.
     names = [
@@ -127,7 +129,7 @@ def _types_of_secrets(
         for name in dict.fromkeys(write.name for write in writes if write.name.kind == "Secret")
         if RequiredObject(name.kind, name.name) in required_by_ready_pods(snapshot, name.namespace)
     ]
-    found = secret_types(cluster, names[:_MAX_OBJECTS])
+    found = finder.types_of(names)
     return {name.as_tuple: each for name, each in found.items()}
 
 

@@ -197,6 +197,7 @@ class LiveCluster:
         snapshot: Snapshot,
         find_requests: FindRequests,
         display: Display,
+        config_finder: ConfigFinder | None,
     ) -> Snapshot:
         """Do the same for `try`, which also asks for rights, and sends dry runs by default."""
         sources = self._sources
@@ -206,7 +207,8 @@ class LiveCluster:
             return snapshot
         from kschedx.cli.sources.asking import DefaultDryRun, with_server_answers
 
-        default = DefaultDryRun(may_be_reader=not sources.kubectl.as_) if is_default else None
+        may_be_reader = not sources.kubectl.as_
+        default = DefaultDryRun(may_be_reader, config_finder) if is_default else None
         bar = progress_bar(
             sys.stderr, "asking the server", quiet=display.quiet, in_logs=not is_default
         )

@@ -8,7 +8,7 @@ do, because the annotation `kubectl.kubernetes.io/last-applied-configuration` ca
 
 from collections import defaultdict
 from collections.abc import Callable, Collection, Mapping, Sequence
-from contextlib import closing
+from contextlib import closing, suppress
 from functools import partial
 from itertools import groupby
 from operator import attrgetter
@@ -50,7 +50,8 @@ class ConfigFinder:
 
     def __init__(self, connect: Callable[[], ClusterConnection]) -> None:
         self._connect = connect
-        self._exists: dict[ObjectName, bool] = {}
+        self._types: dict[ObjectName, str | None] = {}
+        """The second cell of each object's row, which is a Secret's type; None if it is gone."""
         self._closed_namespaces: set[str] = set()
         """The namespaces in which a request was forbidden. More would only fill the audit log."""
 
@@ -62,7 +63,7 @@ class ConfigFinder:
         unasked = [
             name
             for name in sorted(names)
-            if name not in self._exists and name.namespace not in self._closed_namespaces
+            if name not in self._types and name.namespace not in self._closed_namespaces
         ]
         by_namespace = defaultdict[str, list[ObjectName]](list)
         for name in unasked:
@@ -71,7 +72,13 @@ class ConfigFinder:
             with closing(self._connect()) as cluster:
                 ask = partial(self._ask_in_namespace, _TableReader(cluster))
                 in_parallel(ask, list(by_namespace.values()), MAX_PARALLEL_REQUESTS)
-        return {name: self._exists[name] for name in names if name in self._exists}
+        return {name: self._types[name] is not None for name in names if name in self._types}
+
+    def types_of(self, secrets: Collection[ObjectName]) -> Mapping[ObjectName, str]:
+        """Return the type of each Secret for which the server tells it."""
+        with suppress(KschedxError):
+            self.find(secrets)
+        return {name: found for name in secrets if (found := self._types.get(name))}
 
     def _ask_in_namespace(self, reader: _TableReader, names: Sequence[ObjectName]) -> None:
         """Ask about objects of one namespace, one request after another, until one is forbidden.
@@ -82,19 +89,13 @@ class ConfigFinder:
             for _, of_kind in groupby(names, key=attrgetter("kind")):
                 first, *others = of_kind
                 # By name first, since a list is forbidden also to those who may only `get`.
-                self._exists[first] = reader.exists(first)
-                listed = reader.names_beside(first) if len(others) >= MAX_REQUESTS_BY_NAME else None
+                self._types[first] = reader.type_of(first)
+                listed = reader.types_beside(first) if len(others) >= MAX_REQUESTS_BY_NAME else None
                 for name in others:
-                    exists = reader.exists(name) if listed is None else name.name in listed
-                    self._exists[name] = exists
+                    found = reader.type_of(name) if listed is None else listed.get(name.name)
+                    self._types[name] = found
         except UnreadableError:
             self._closed_namespaces.add(names[0].namespace)
-
-
-def secret_types(cluster: ClusterConnection, names: Sequence[ObjectName]) -> dict[ObjectName, str]:
-    """Return the type of each Secret that exists and that the user may get."""
-    types = in_parallel(_TableReader(cluster).type_of, names, MAX_PARALLEL_REQUESTS)
-    return {name: found for name, found in zip(names, types, strict=True) if found}
 
 
 class _TableReader:
@@ -104,43 +105,31 @@ class _TableReader:
         self._display_name = cluster.display_name
         self._reader = RetryingReader(cluster)
 
-    def exists(self, name: ObjectName) -> bool:
-        """Return whether an object exists. Raises UnreadableError if the server does not tell."""
+    def type_of(self, name: ObjectName) -> str | None:
+        """Return None if an object is gone. Raises UnreadableError if the server does not tell."""
         path = path_of(core_kind(name.kind), name.namespace, name.name)
         if path is None:
-            return False  # the API server stores no object with such a name
+            return None  # the API server stores no object with such a name
         try:
-            self._read_names(path)
+            return self._read_types(path).get(name.name, "")
         except UnreadableError as error:
             if str(error) == NOT_SERVED:
-                return False
+                return None
             raise
-        return True
 
-    def names_beside(self, name: ObjectName) -> Collection[str] | None:
-        """List the names of an object's kind in its namespace; None if only `get` is allowed."""
+    def types_beside(self, name: ObjectName) -> Mapping[str, str] | None:
+        """List the objects of a kind in a namespace, by name; None if only `get` is allowed."""
         path = path_of(core_kind(name.kind), name.namespace)
         try:
-            return self._read_names(path) if path else None
+            return self._read_types(path) if path else None
         except UnreadableError:
             return None
 
-    def type_of(self, name: ObjectName) -> str:
-        """Return the type of a Secret; empty if the server does not tell."""
-        path = path_of(core_kind(name.kind), name.namespace, name.name)
-        try:
-            rows = self._read_rows(path) if path else ()
-        except UnreadableError, KschedxError:
-            return ""
-        return "".join(str(cell) for row in rows for cell in row.cells[1:2])
-
-    def _read_names(self, path: str) -> frozenset[str]:
-        return frozenset(str(cell) for row in self._read_rows(path) for cell in row.cells[:1])
-
-    def _read_rows(self, path: str) -> Sequence[_Row]:
-        def decode(answer: HttpResponse) -> Sequence[_Row]:
+    def _read_types(self, path: str) -> dict[str, str]:
+        def decode(answer: HttpResponse) -> dict[str, str]:
             table = msgspec.json.decode(read_whole_body(answer, self._display_name), type=_Table)
-            return table.rows or ()
+            rows = (row.cells for row in table.rows or () if row.cells)
+            return {str(cells[0]): "".join(map(str, cells[1:2])) for cells in rows}
 
         try:
             return self._reader.get(
