@@ -161,7 +161,7 @@ def test_the_tools_for_agents_send_nothing(shop):
 
 @pytest.mark.parametrize("token", [ADMIN, "gate", "viewer", "editor"])
 def test_the_gate_passes_a_harmless_deploy_with_each_role(shop, token):
-    gate = "--fail-on", "risk", "--accept", "room", "--accept", "may-be-refused", "-n", "shop"
+    gate = "--fail-on", "risk", "--accept", "room", "-n", "shop"
 
     code, screen, sent = shop.ask("try", *gate, "kubectl apply -f web.yaml", token=token)
 
@@ -169,6 +169,14 @@ def test_the_gate_passes_a_harmless_deploy_with_each_role(shop, token):
     assert bool(sent) is (token in (ADMIN, "editor"))
     assert ("you may not patch deployments.apps in namespace shop" in screen) is not bool(sent)
     assert shop.ask("check", *gate, "web.yaml", token=token)[0] == 0
+
+
+def test_the_strictest_gate_passes_a_harmless_deploy(shop):
+    gate = "--fail-on", "risk", "--dry-run=server", "--read-keys", "-n", "shop"
+    deploy = "kubectl apply -f web.yaml"
+
+    assert shop.ask("try", *gate, deploy)[0] == 0
+    assert shop.ask("try", *gate, "--accept", "room", deploy, token="editor")[0] == 0
 
 
 @pytest.mark.parametrize("token", [ADMIN, "gate"])
