@@ -45,9 +45,7 @@ _NAME_IN_TEMPLATE: Final = ("spec", "template", "metadata", "name")
 def gitops_findings(manifests: Manifests, cluster: Snapshot) -> list[Finding]:
     """Return a finding for each field at fault in the objects of Argo CD and Flux."""
     definitions = Definitions(cluster)
-    for manifest in manifests.documents.values():
-        definitions.note_write(manifest.value)
-    definitions.establish()
+    definitions.establish(each.value for each in manifests.documents.values())
     written = {
         (each.source.file, each.kind, each.metadata_object.name)
         for each in manifests.documents.values()

@@ -122,7 +122,7 @@ def outlook_of(result: ChangeResult, before: Snapshot | None = None) -> str:
     if risks and risks[0].code is RiskCode.UNDONE:
         return ""  # a controller takes the change back, so the simulated state does not last
     if risks and risks[0].origin and risks[0].origin.about == ABOUT_ADMISSION:
-        return ""  # the simulation takes policies and webhooks to accept all
+        return ""  # the simulation has taken this request to be accepted
     if risks and risks[0].code is RiskCode.BROKEN_LINK and origin_of(risks[0]).outlook:
         return origin_of(risks[0]).outlook  # the simulation takes every probe to succeed
     # For a held rollout, a Harm row already says after how many pods it stops.

@@ -105,8 +105,9 @@ def _requests_without_write(
     cluster = change.before
     events = change.world.events
     evicted = {event.workload for event in events if event.facts.get("why") == "evicted"}
-    owners = [event.workload for event in events if event.code in ("created", "not-created")]
-    owners += (target.owner for target in change.targets if change.options.audit)
+    creators = (event.workload for event in events if event.code in ("created", "not-created"))
+    audited = (target.owner for target in change.targets if change.options.audit)
+    owners = dict.fromkeys((*creators, *audited))
     known = KnownObjects(cluster, change.control_plane.server)
     for owner in dict.fromkeys((*owners, *sorted(filter(None, evicted)))):
         if (workload := stored_workload(owner, cluster)) is None:

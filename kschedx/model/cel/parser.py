@@ -56,7 +56,7 @@ _PRECEDENCE_LEVELS: Final = (("==", "!=", "<", "<=", ">", ">=", "in"), ("+", "-"
 _TOO_MANY_DIGITS: Final = 99
 """Integer literals with this many digits or more are treated as out of range."""
 _CONSTANTS: Final = {"true": True, "false": False, "null": None}
-_RESERVED_WORDS: Final = frozenset(
+RESERVED_WORDS: Final = frozenset(
     [
         "as",
         "break",
@@ -314,7 +314,7 @@ class _Parser:
 
     def parse_name(self, first: int, token: _Token) -> Expr:
         """Parse a variable or a function call, whose name `token` has been consumed."""
-        if token.text in _RESERVED_WORDS:
+        if token.text in RESERVED_WORDS:
             raise SourceError(token.start, f"reserved identifier: {token.text}")
         bracket = self.take("(")
         if bracket:

@@ -439,7 +439,11 @@ class Server:
         if not validation.refusals:
             by_definition = self._validate_custom_resource(to_validate)
             problems += by_definition.problems
-            validation = validation.with_findings_of(replace(by_definition, problems=()))
+            validation = replace(
+                validation,
+                has_definition=by_definition.has_definition,
+                why_untested=validation.why_untested or by_definition.why_untested,
+            )
         if validation.is_malformed:  # The malformed values were pruned, and would seem missing.
             problems = [each for each in problems if each.fault is not ValidationFault.VALUE]
         before = replace(proposal.before, typed_object=None) if is_successor else proposal.before

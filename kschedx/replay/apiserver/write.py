@@ -79,14 +79,6 @@ class Validation(Record):
         """Return a copy that also has these problems."""
         return replace(self, problems=(*self.problems, *problems))
 
-    def with_findings_of(self, other: Validation) -> Self:
-        """Return a copy that also has what the test against a definition has found."""
-        return replace(
-            self.with_problems(other.problems),
-            has_definition=other.has_definition,
-            why_untested=self.why_untested or other.why_untested,
-        )
-
     @property
     def refusals(self) -> list[InvalidField]:
         """The problems for which the server certainly refuses the request."""

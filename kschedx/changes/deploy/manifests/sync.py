@@ -224,9 +224,7 @@ class Sync(Record, dict=True):
         )
         # A tool creates CustomResourceDefinitions first, wherever they are in the files.
         definitions = [ObjectName(*key) for key in self.manifests.documents if key[0] == DEFINITION]
-        for manifest in self.manifests.documents.values():
-            server.definitions.note_write(manifest.value)
-        server.definitions.establish()
+        server.definitions.establish(each.value for each in self.manifests.documents.values())
         if self.manifests.unrendered:
             server.definitions.may_bring_more = (
                 f"the unrendered {self.manifests.unrendered[0].tool}"

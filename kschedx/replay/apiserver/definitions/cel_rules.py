@@ -13,6 +13,7 @@ from kschedx.base.nested_values import mappings_in_list, text_at
 from kschedx.model.api.schema import Value, is_base64
 from kschedx.model.cel.errors import EvaluationError, NotEvaluatedError
 from kschedx.model.cel.expressions import compile_expression
+from kschedx.model.cel.parser import RESERVED_WORDS
 from kschedx.model.cel.times import parse_duration, parse_timestamp
 from kschedx.model.cel.values import Optional
 from kschedx.replay.apiserver.definitions.json_schema import UNTESTED
@@ -27,10 +28,8 @@ from kschedx.replay.apiserver.validation.rules import RuleViolation
 
 NEEDS_STORED: Final = "has a rule that compares it with the stored object, which was not read"
 _ESCAPES: Final = {"__": "__underscores__", ".": "__dot__", "-": "__dash__", "/": "__slash__"}
-_RESERVED_WORDS: Final = frozenset(
-    """as break const continue else false for function if import in let loop namespace null package
-    return true var void while""".split()  # noqa: SIM905
-)
+_ESCAPED_WORDS: Final = RESERVED_WORDS | {"false", "in", "null", "true"}
+"""The names of fields that a rule writes as `__NAME__`."""
 _MAX_MESSAGE_LENGTH: Final = 200
 
 
@@ -89,7 +88,7 @@ def _cel_value(value: Any, node: Value, *, sorts: bool) -> object:
                 members[key] = converted
             elif member is not None:
                 members[re.sub(r"__|[-./]", lambda match: _ESCAPES[match[0]], key)] = converted
-                members |= {f"__{key}__": converted} if key in _RESERVED_WORDS else {}
+                members |= {f"__{key}__": converted} if key in _ESCAPED_WORDS else {}
         return members
     if isinstance(value, list):
         if sorts:

@@ -5,7 +5,7 @@ cluster or a snapshot, the files of `--definitions`, and the other files of a re
 """
 
 import copy
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from functools import cached_property
 from typing import Final, Self
 
@@ -79,8 +79,10 @@ class Definitions:
         elif _may_install_definitions(document):
             self.may_bring_more = f"{kind} {text_at(document, 'metadata.name')}"
 
-    def establish(self) -> None:
+    def establish(self, written_first: Iterable[Value] = ()) -> None:
         """Begin a new run of a tool, which finds the kinds that were defined before it."""
+        for document in written_first:
+            self.note_write(document)
         self._established = frozenset(self._written)
 
     def install(self, files: DefinitionFiles) -> None:
@@ -124,7 +126,6 @@ class Definitions:
             return KindLookup()
         key = api_version.rpartition("/")[0], kind
         cluster = self._cluster
-        served = cluster.api.kinds_in(api_version)
         is_missing = self.is_missing(api_version, kind)
         if written := self._written.get(key):
             if is_missing and key not in self._established:
@@ -134,14 +135,9 @@ class Definitions:
             return _in_definition(written, api_version)
         if dumped := _in_dump(cluster.untyped_objects).get(key):
             return _in_definition(dumped, api_version)
-        is_custom = needs_definition(api_version)
-        if (
-            served
-            and kind in served
-            and (schema := is_custom and cluster.api.schema_of(served[kind]))
-        ):
-            return KindLookup(Definition(served[kind], schema))
-        if served and kind in served:
+        if served := self.served_kind(api_version, kind):
+            if needs_definition(api_version) and (schema := cluster.api.schema_of(served)):
+                return KindLookup(Definition(served, schema))
             # The cluster itself shows that it serves the version.
             return KindLookup(self._in_files(api_version, kind).definition)
         if installed := next(

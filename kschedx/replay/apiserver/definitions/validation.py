@@ -71,7 +71,7 @@ def certain_violations(definition: Definition, document: Value) -> list[RuleViol
 def _violations_of(
     definition: Definition, new: Value, old: Value, *, is_old_unknown: bool = False
 ) -> list[RuleViolation]:
-    """Return the first violation in each field. `old` is the stored object, or else empty."""
+    """Return one violation for each field. `old` is the stored object, or else empty."""
     schema = definition.open_api
     root = Place(
         (), _as_validated(new, definition), schema, _as_validated(old, definition) or NO_VALUE

@@ -1,7 +1,7 @@
 """Server-side dry runs: what to ask the real API server about a write, and what its answer means.
 
-kschedx does not model webhooks and admission policies, so it asks the cluster by
-dry runs. A user's change is first simulated once to collect a `DryRunQuestion` for each write. The
+kschedx cannot run webhooks, and can evaluate only some policies, so it asks the cluster by dry
+runs. A user's change is first simulated once to collect a `DryRunQuestion` for each write. The
 questions are sent together, and later simulations find the answers in `Snapshot.dry_run_answers`.
 
 A dry run stores nothing, so the server judges each write without the change's earlier steps. A
