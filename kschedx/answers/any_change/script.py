@@ -35,6 +35,7 @@ from kschedx.changes.deploy.simulated import ScriptRun, SimulatedScript
 from kschedx.changes.deploy.write_manifests import WriteManifests
 from kschedx.changes.detection.assess import assess
 from kschedx.changes.detection.card import card_rows_with_grace_periods, main_summary
+from kschedx.changes.detection.changed_objects import changed_objects
 from kschedx.changes.detection.if_harmless import answer_outlook
 from kschedx.changes.detection.raised_maximum import describe_raised_maximum
 from kschedx.changes.detection.result import ChangeResult
@@ -78,7 +79,7 @@ def try_script(
         partial(_assess_with_links, script, setup, options), snapshot, setup
     )
     run = as_script_run(result.worst_run)
-    assessment = result.assessment
+    assessment = replace(result.assessment, changes=changed_objects(result))
     assert run is not None
     commands = run.commands
     for command in commands:

@@ -40,7 +40,9 @@ from kschedx.changes.deploy.manifests.simulated import SimulatedApply
 from kschedx.changes.deploy.operated.pod_sets import custom_resources_in
 from kschedx.changes.deploy.target import CHANGED, NEW, Target
 from kschedx.changes.detection.assumptions import assumptions_of
+from kschedx.changes.detection.changed_objects import changed_objects
 from kschedx.changes.detection.dry_runs import dry_run_notes
+from kschedx.changes.detection.manifests import result_of_writes
 from kschedx.changes.detection.new_pods.additions import assumed_additions, notes_on_additions
 from kschedx.changes.detection.result import AssessmentOptions
 from kschedx.changes.detection.service_doubts import ABOUT_TRAFFIC
@@ -177,6 +179,7 @@ def _check_apply(  # noqa: PLR0913
         seem_unchanged=plan.seem_unchanged,
         assumptions=(*assumptions_of(plan.sync.writes.values(), (), snapshot), *unread_configs),
         writes=evidence_for(plan.sync.writes.values()),
+        changes=changed_objects(result_of_writes(applied)),
         in_base=len(known),
         known=known,
     )

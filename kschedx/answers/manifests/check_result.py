@@ -13,6 +13,7 @@ from kschedx.base.record import Record, replace
 from kschedx.base.work import SearchKind
 from kschedx.changes.detection.new_pods.additions import AssumedAddition, notes_on_additions
 from kschedx.changes.verdicts.assumption import Assumption
+from kschedx.changes.verdicts.change_list import ObjectChange
 from kschedx.changes.verdicts.risk import ChangeOutcome, Doubt
 from kschedx.findings.findings import Finding
 from kschedx.findings.rules import with_verdict_of_warning
@@ -42,6 +43,7 @@ class CheckedApply(Record):
     known: tuple[str, ...]
     is_audit: bool = False
     writes: tuple[WriteEvidence, ...] = ()
+    changes: tuple[ObjectChange, ...] = ()
 
     @classmethod
     def across(cls, applies: Sequence[CheckedApply]) -> CheckedApply:
@@ -57,6 +59,7 @@ class CheckedApply(Record):
             seem_unchanged=distinct(each.seem_unchanged for each in applies),
             assumptions=distinct(each.assumptions for each in applies),
             writes=distinct(each.writes for each in applies),
+            changes=distinct(each.changes for each in applies),
             in_base=sum(each.in_base for each in applies),
             known=distinct(each.known for each in applies),
         )
@@ -165,6 +168,7 @@ def check_report(result: CheckResult, settings: CheckSettings) -> CheckReport:
         strictness=settings.fail_on,
         assumptions=apply.assumptions,
         writes=apply.writes,
+        changes=apply.changes,
         accepted=result.accepted,
         accepted_doubts=result.accepted_doubts,
         in_base=apply.in_base,

@@ -63,23 +63,26 @@ class NeededConfigs(Record):
     """Those that new pods require, and that the change does not write."""
     written: frozenset[ObjectName] = frozenset()
     """Those that the change writes. Whether they exist decides what the write does."""
+    keys: frozenset[tuple[ObjectName, str]] = frozenset()
+    """The keys that new pods require of them."""
 
     @classmethod
     def of(cls, templates: Iterable[Template], after: Snapshot) -> NeededConfigs:
         """Return what the pods of some templates need. `after` is the cluster after the change."""
-        names = frozenset(
-            ObjectName(wanted.kind, source.namespace, wanted.name)
+        keys = frozenset(
+            (ObjectName(wanted.kind, source.namespace, wanted.name), wanted.key)
             for source, stored in templates
             for wanted in RequiredObjects(source, stored, after).assumed_objects()
         )
+        names = frozenset(name for name, _ in keys)
         written = frozenset(name for name in names if after.written_config(*name.as_tuple))
-        return cls(names - written, written)
+        return cls(names - written, written, keys)
 
 
 def look_up(
     needed: NeededConfigs, snapshot: Snapshot, setup: Setup
 ) -> tuple[Snapshot, tuple[Assumption, ...]]:
-    """Return the snapshot with the objects that are gone, and an assumption for each unread one.
+    """Return the snapshot with what is gone, and an assumption for each unread object.
 
     If nothing is gone, the snapshot is the same object. Raises KschedxError if the server fails.
     """
@@ -87,15 +90,34 @@ def look_up(
         return snapshot, ()
     known = snapshot.config_data_keys
     names = {name for name in needed.of_pods | needed.written if name.as_tuple not in known}
+    lacking: dict[tuple[str, str, str], frozenset[str] | None] = {}
     if setup.config_finder is not None:
-        exists = setup.config_finder.find(names)
+        found = setup.config_finder.find(names)
+        were_read = found.keys()
+        lacking = {name.as_tuple: None for name in sorted(found) if found[name] is None}
+        for name, key in sorted(needed.keys):
+            keys = each.keys if (each := found.get(name)) else None
+            if key and keys is not None and key not in keys:
+                lacking[name.as_tuple] = keys
     else:  # `snapshot` has asked, and `known` has what was missing
         is_unreadable = snapshot.coverage.is_object_unreadable
-        exists = {name: True for name in names if not is_unreadable(name.as_tuple)}
-    unread = sorted(names - needed.written - exists.keys())
-    if gone := sorted(name.as_tuple for name in exists if not exists[name]):
-        snapshot = replace(snapshot, config_data_keys={**known, **dict.fromkeys(gone)})
+        were_read = dict.fromkeys(name for name in names if not is_unreadable(name.as_tuple)).keys()
+    unread = sorted(names - needed.written - were_read)
+    if lacking:
+        snapshot = replace(snapshot, config_data_keys={**known, **lacking})
     return snapshot, tuple(Assumption(name, is_unread=True) for name in unread)
+
+
+def with_addresses_in(names: Collection[ObjectName], snapshot: Snapshot, setup: Setup) -> Snapshot:
+    """Return the snapshot with the addresses in these ConfigMaps; the same if none is new."""
+    found = setup.config_finder.find(names) if setup.config_finder else {}
+    known = snapshot.config_addresses
+    new = {
+        (name.namespace, name.name): each.addresses
+        for name, each in found.items()
+        if each and each.addresses and (name.namespace, name.name) not in known
+    }
+    return replace(snapshot, config_addresses={**known, **new}) if new else snapshot
 
 
 def _can_look_up(snapshot: Snapshot, setup: Setup) -> bool:
@@ -113,6 +135,7 @@ def with_required_configs(snapshot: Snapshot, setup: Setup) -> Snapshot:
         assumed_from_file(needed, snapshot) or lacks_names_of_configs(workloads, snapshot)
     )
     snapshot, unread = look_up(needed, snapshot, setup)
+    snapshot = with_addresses_in(needed.of_pods, snapshot, setup)
     lacking: dict[tuple[str, str, str], frozenset[str] | None] = {}
     for item, _ in templates:
         for wanted in known_missing(item, snapshot):

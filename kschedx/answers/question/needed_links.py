@@ -11,6 +11,7 @@ from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
 from kschedx.answers.question.failed_reads import require_reads_of_kinds
+from kschedx.answers.question.needed_configs import with_addresses_in
 from kschedx.answers.question.setup import Setup
 from kschedx.changes.deploy.manifests.plan import ApplyPlan, ManifestChange
 from kschedx.changes.deploy.manifests.planning import plan_apply
@@ -36,11 +37,19 @@ def with_link_ends_for(
     if setup.read_link_ends is None or not any(map(may_touch_links, results)):
         return snapshot
     # Imported here, because most changes touch no link.
-    from kschedx.changes.detection.links.needs import kinds_that_may_hide_a_risk, kinds_to_list
+    from kschedx.changes.detection.links.needs import (
+        config_maps_to_read,
+        kinds_that_may_hide_a_risk,
+        kinds_to_list,
+    )
 
     needs = [need for result in results for need in kinds_to_list(result)]
+    config_maps = {name for result in results for name in config_maps_to_read(result)}
+    with_addresses = with_addresses_in(config_maps, snapshot, setup)
     if wanted := _by_kind(needs):
-        return setup.read_link_ends(snapshot, wanted)
+        return setup.read_link_ends(with_addresses, wanted)
+    if with_addresses is not snapshot:
+        return with_addresses
     if snapshot.coverage.failures:
         unread = (need for result in results for need in kinds_that_may_hide_a_risk(result))
         require_reads_of_kinds(snapshot, {need.kind.kind_name for need in unread})

@@ -27,11 +27,12 @@ from kschedx.model.api.validation import InvalidField, format_path
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.startup.required_objects import requirements_met_by_running
 from kschedx.model.cluster.wording.references import ObjectName
-from kschedx.model.ecosystem.custom_resources import SECRET_NAMES, ResourcePurpose, purpose_of
+from kschedx.model.ecosystem.custom_resources import SECRET_NAMES, purpose_of
+from kschedx.model.snapshot.admission.filled_keys import keys_of_made_secret
 from kschedx.model.snapshot.allow_list import ANNOTATIONS
 from kschedx.model.snapshot.coverage import Gap, Unknown
 from kschedx.model.snapshot.kinds import BY_NAME
-from kschedx.model.snapshot.snapshot import ConfigMaker, Snapshot
+from kschedx.model.snapshot.snapshot import ConfigContents, ConfigMaker, Snapshot
 from kschedx.replay.apiserver.merging.differences import FieldChange, differences
 from kschedx.replay.apiserver.objects.named import RequestedObject
 from kschedx.replay.apiserver.objects.version import NO_VERSION, Version
@@ -48,11 +49,6 @@ _DEFAULT_TREATMENT_BY_ROLE: Final = {
 
 For any other role, such fields are assumed to work.
 """
-_DELETION_DOUBT_BY_ROLE: Final = {
-    KindRole.ROUTES: (DoubtCode.TRAFFIC, "its traffic"),
-    KindRole.GIVES_RIGHTS: (DoubtCode.RIGHTS, "what needs its rights"),
-}
-"""By the role of a deleted object, the code of the doubt and what is not simulated."""
 _TOOL_ANNOTATIONS: Final = ("meta.helm.sh/", "helm.sh/", "argocd.argoproj.io/", "checksum/")
 """The prefixes of the annotations that deploy tools and charts use for their own bookkeeping."""
 _KINDS_READ_BY_ADMISSION: Final = ("Namespace", "ServiceAccount")
@@ -196,35 +192,17 @@ def without_api_group(name: ObjectName) -> ObjectName:
 
 
 def deletion_doubts(write: Write, cluster: Snapshot) -> Iterator[Doubt]:
-    """Yield a doubt if pods or their clients may depend on a deleted object.
+    """Yield a doubt if a deleted object that the simulation does not track may affect pods.
 
-    `write` is the deletion of an object that the simulation does not track, such as an Ingress.
+    `detection/users/` looks for the other objects that need it.
     """
     role = role_of_write(write, cluster)
     name = write.name
     deleted = without_api_group(name) if name.name else f"{without_api_group(name).kind} objects"
-    subject = Uncertainty.EFFECT_OF_DELETION.of(role)
     if role is KindRole.MAY_CHANGE_PODS:
         message = f"what the deletion of {deleted} does to pods is not simulated"
+        subject = Uncertainty.EFFECT_OF_DELETION.of(role)
         yield Doubt(message, subject, code=_doubt_code_for(name), objects=(name,))
-    elif role is KindRole.OTHER and _may_own_objects(write):
-        message = f"the change deletes {deleted}, and what goes with it is not simulated"
-        yield Doubt(
-            message, subject, is_about_outcome=False, code=_doubt_code_for(name), objects=(name,)
-        )
-    elif role in _DELETION_DOUBT_BY_ROLE:
-        code, affected = _DELETION_DOUBT_BY_ROLE[role]
-        message = f"the change deletes {deleted}, and {affected} is not simulated"
-        yield Doubt(message, subject, is_about_outcome=False, code=code, objects=(name,))
-
-
-def _may_own_objects(write: Write) -> bool:
-    """Return whether the object is a custom resource that may own others, such as a Secret.
-
-    Only the custom kinds that are listed with the purpose `RUNS_NO_PODS` are taken to own nothing.
-    """
-    kind, _, group = write.name.kind.partition(".")
-    return bool(group) and purpose_of(group, kind) is not ResourcePurpose.RUNS_NO_PODS
 
 
 def _doubt_code_for(name: ObjectName) -> DoubtCode:
@@ -258,12 +236,19 @@ def write_for_unread_object(
     return write.unless_refused()
 
 
-def secrets_made_by_operator(write: Write) -> Iterator[ObjectName]:
+def secrets_made_by_operator(write: Write) -> Iterator[tuple[ObjectName, ConfigContents]]:
     """Yield the Secret that an operator makes for a written resource, such as a Certificate."""
     kind, _, group = write.name.kind.partition(".")
-    if write.after.document and (path := SECRET_NAMES.get((group, kind))):
-        name = text_at(write.after.document, path) or write.name.name
-        yield ObjectName("Secret", write.name.namespace, name)
+    document = write.after.document
+    if not (document and (path := SECRET_NAMES.get((group, kind)))):
+        return
+    name = ObjectName("Secret", write.name.namespace, text_at(document, path) or write.name.name)
+    new_keys = keys_of_made_secret(document)
+    if new_keys is None:
+        yield name, ConfigContents(assumes_all_keys=True)
+    else:
+        presence = dict.fromkeys(new_keys, True)
+        yield name, ConfigContents(presence_by_key=presence, keeps_other_keys=False)
 
 
 def config_maker_of(write: Write, cluster: Snapshot) -> ConfigMaker | None:

@@ -112,7 +112,7 @@ class Command(Record, kw_only=True):
         except UnreadableError as error:
             raise with_line_number(error, self.line) from None
         to_send = [named for named in objects if not self._is_left_out(named, server)]
-        if self.may_change_cluster and not self.is_deletion:
+        if self.may_change_cluster:
             server.fetch(self._with_namespace(named, server) for named in to_send)
         for named in to_send:
             is_node = named.kind.name == Node.kind_name

@@ -13,7 +13,12 @@ from kschedx.base.nested_values import value_at
 from kschedx.base.record import replace
 from kschedx.model.api.core import Namespace
 from kschedx.model.snapshot.admission.filled_keys import may_get_more_keys
-from kschedx.model.snapshot.admission.requirements import DATA_FIELDS, binary_keys_in, data_keys_in
+from kschedx.model.snapshot.admission.requirements import (
+    DATA_FIELDS,
+    binary_keys_in,
+    data_keys_in,
+    has_content,
+)
 from kschedx.model.snapshot.snapshot import ConfigContents, Snapshot
 from kschedx.replay.apiserver.write import Write
 
@@ -57,7 +62,9 @@ def contents_after(
     old_binary_keys = binary_keys_in(write.before.document)
     new_binary_keys = binary_keys_in(write.after.document)
     is_new = before is not None and before.is_new
-    contents = replace(contents, binary_keys=new_binary_keys, is_new=is_new)
+    new_document = write.after.document
+    is_wiped = replaces and not is_new and bool(new_document) and not has_content(new_document)
+    contents = replace(contents, binary_keys=new_binary_keys, is_new=is_new, is_wiped=is_wiped)
     # A volume can use a key in binaryData, but an environment variable cannot. So a key that may
     # have moved there from `data` counts as unknown.
     moved_keys = new_binary_keys - old_binary_keys if write.before.document or replaces else ()
@@ -96,13 +103,24 @@ def contents_after_patch(patch: Any, before: ConfigContents) -> ConfigContents:
     """Return the contents after a strategic merge patch, a merge patch or a JSON patch."""
     keys = dict(before.presence_by_key)
     others = before.keeps_other_keys
+    emptied = set(before.emptied_keys)
+    is_wiped = before.is_wiped
     for key, value in _written_keys(patch):
         if key:
             keys[key] = value is not None
+            emptied = emptied | {key} if value == "" else emptied - {key}
+            is_wiped = is_wiped and not value
         else:  # the patch replaces or removes a whole map, such as `data`
             keys = dict.fromkeys(value if isinstance(value, dict) else (), True)
             others = False
-    return ConfigContents(presence_by_key=keys, keeps_other_keys=others, is_new=before.is_new)
+            is_wiped = not has_content({"data": value})
+    return ConfigContents(
+        presence_by_key=keys,
+        keeps_other_keys=others,
+        is_new=before.is_new,
+        is_wiped=is_wiped,
+        emptied_keys=frozenset(emptied),
+    )
 
 
 def _written_keys(patch: Any) -> Iterator[tuple[str, Any]]:

@@ -3,6 +3,7 @@
 `commands.py` explains how a command treats tracked and untracked kinds.
 """
 
+from kschedx.base.record import replace
 from kschedx.changes.deploy.accounting import deletion_doubts
 from kschedx.changes.deploy.commands import ChangingCommand, kind_not_read_error
 from kschedx.changes.deploy.errors import UndecidedError
@@ -18,7 +19,7 @@ from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.cluster.workloads.ownership import owner_of
 from kschedx.model.snapshot.kinds import WORKLOADS, Kind
 from kschedx.model.snapshot.snapshot import ConfigContents
-from kschedx.replay.apiserver.errors import RefusedError
+from kschedx.replay.apiserver.errors import Objection, RefusedError
 from kschedx.replay.apiserver.objects.named import OtherKind, RequestedObject
 from kschedx.replay.apiserver.objects.version import Knowledge, Version
 from kschedx.replay.apiserver.write import Deleted
@@ -92,11 +93,24 @@ class DeleteObjects(ChangingCommand, kw_only=True):
                 DoubtCode.NOT_READ,
                 subject=Uncertainty.DELETED_OBJECTS.of(kind.name),
             )
+        if server.known.is_fetched_in_vain(self._with_namespace(named, server).object_name):
+            if self.ignores_missing:
+                return
+            missing = self._with_namespace(named, server).object_name
+            raise RefusedError(
+                f"no {missing}", code="no-such-object", subject=Objection.NOT_FOUND.of(missing)
+            )
         request.deleted_untracked_names.append(ObjectName(kind_name, namespace, name))
         link_ends = self._find_link_ends(named, server)
         request.link_ends.update(dict.fromkeys(map(ObjectName.of, link_ends)))
         in_namespace = self._with_namespace(named, server)
-        before = Version(unknown=server.why_unknown(in_namespace))
+        before = server.known.version_of_untyped(in_namespace.object_name)
+        if not before.document:
+            before = Version(unknown=server.why_unknown(in_namespace))
+        if before.unknown and named.manifest:
+            before = replace(
+                before, document=dict(named.manifest), known_fields=Knowledge.MANIFEST_ONLY
+            )
         deletion = Deleted(before, requested_object=in_namespace)
         request.untracked_deletions.append(deletion)
         if role is KindRole.REFERRED_TO:  # pods refer to the object, as to a Secret
@@ -110,25 +124,16 @@ class DeleteObjects(ChangingCommand, kw_only=True):
         elif role is KindRole.DEFINES_KIND:
             # A CustomResourceDefinition is named PLURAL.GROUP, which also names its kind.
             request.deleted_owners.append(DeletedOwner(named.name))
-            resources = named.name or "custom resources"
-            request.add_doubt(
-                f"it deletes all {resources}, whose finalizers are not simulated",
-                subject=Uncertainty.FINALIZERS.of(named.name),
-            )
-        elif not (role in (KindRole.ROUTES, KindRole.GIVES_RIGHTS) and self._removes_app):
+        else:
             kind_with_group = (
                 kind.name if isinstance(kind, OtherKind) else f"{kind.kind}.{kind.groups[0]}"
             )
             if not self.orphans_dependents:
                 request.deleted_owners.append(DeletedOwner(kind_with_group, namespace, name))
-            known = server.known.version_of_untyped(in_namespace.object_name)
-            if not known.document and named.manifest:
-                known = Version(None, dict(named.manifest), Knowledge.MANIFEST_ONLY)
-            write = Deleted(known, requested_object=in_namespace)
-            request.doubts.extend(deletion_doubts(write, server.initial))
+            request.doubts.extend(deletion_doubts(deletion, server.initial))
 
     @property
-    def _removes_app(self) -> bool:
+    def removes_app(self) -> bool:
         """Whether the command removes a whole application, that is, deletes workloads too.
 
         The routes and RBAC objects of the application are then meant to go, and raise no doubt.

@@ -9,7 +9,7 @@ from kschedx.changes.deploy.accounting import (
     write_for_unread_object,
 )
 from kschedx.changes.deploy.commands import ChangingCommand, kind_not_read_error
-from kschedx.changes.deploy.contents import contents_after_patch
+from kschedx.changes.deploy.contents import contents_after, contents_after_patch, contents_before
 from kschedx.changes.deploy.errors import NothingToEditError
 from kschedx.changes.deploy.kind_roles import KindRole
 from kschedx.changes.deploy.kubectl.edits import Edit, RolloutEdit
@@ -59,7 +59,7 @@ class EditObjects(ChangingCommand, kw_only=True):
         named_here = self._with_namespace(named, server)
         name = named_here.object_name
         is_general = self.patch is not None or bool(self.keys)
-        if named.type or not (name.name and is_general) or name.kind in CONFIG_KINDS:
+        if named.type or not (name.name and is_general) or name.kind == "Secret":
             super()._send_object(named, server, request)
         elif (stored := server.known.version_of_untyped(name)).document:
             self._require_read_namespace(named, server, request)
@@ -84,6 +84,9 @@ class EditObjects(ChangingCommand, kw_only=True):
         )
         server.edited.add(name)
         note_link_end(write, request)
+        if name.kind in CONFIG_KINDS:
+            before = contents_before(name.as_tuple, server.snapshot)
+            request.written_configs[name.as_tuple] = contents_after(write, before, replaces=False)
         request.untracked_writes.append(write)
         request.doubts.extend(FieldTreatments(write, server.initial).doubts())
 

@@ -165,8 +165,8 @@ class WriteManifests(ChangingCommand, kw_only=True):
     ) -> None:
         """Note which ConfigMaps, Secrets and keys exist after the write of an untracked object."""
         assert write.requested_object is not None
-        for name in secrets_made_by_operator(write):
-            request.written_configs[name.as_tuple] = ConfigContents(assumes_all_keys=True)
+        for name, contents in secrets_made_by_operator(write):
+            request.written_configs[name.as_tuple] = contents
         if role is KindRole.REFERRED_TO:  # pods refer to the object, as to a ConfigMap
             address = self._address(write.requested_object, server)
             before = contents_before(address, server.snapshot)

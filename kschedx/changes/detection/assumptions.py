@@ -6,6 +6,7 @@ never become Ready, which follows from the workload's update strategy.
 """
 
 from collections.abc import Collection, Iterable, Mapping
+from math import inf
 from typing import Final
 
 from kschedx.base.words import format_count, inflect, join_few_names
@@ -15,6 +16,7 @@ from kschedx.changes.verdicts.assumption import STAYS_DOWN, Assumption
 from kschedx.model.api.core import Service
 from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod
+from kschedx.model.api.quantity import to_whole_units
 from kschedx.model.api.webhooks import ValidatingAdmissionPolicy, ValidatingWebhookConfiguration
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.api.workloads.workload import PodOwner
@@ -33,6 +35,10 @@ _ABOVE_POD_FIELDS: Final = frozenset(
     {"spec", "template", "jobTemplate", "containers", "initContainers", "resources"}
 )
 """The keys that only lead to a field of a pod, and so are not used as the name of a change."""
+_ENDING_LIMITS: Final = ("memory", "ephemeral-storage")
+"""The resources for which a container that exceeds its limit is killed or evicted."""
+_LATE_FIELDS: Final = ("livenessProbe",)
+"""The fields that take effect only after a pod has become Ready."""
 _ENDS_OF_INGRESS: Final = ("Ingress", Service.kind_name)
 
 Versions = tuple[Object | None, Object]
@@ -42,7 +48,7 @@ Versions = tuple[Object | None, Object]
 def assumptions_of(
     writes: Collection[Write], written: Iterable[Versions], before: Snapshot
 ) -> tuple[Assumption, ...]:
-    """Return an assumption for each object with new images, or changed fields that may not work.
+    """Return an assumption for each workload with new images, or changed fields that may not work.
 
     `written` has the workloads that roll out, which they may also do without one of the `writes`.
     """
@@ -52,20 +58,17 @@ def assumptions_of(
     for write in writes:
         if not isinstance(write, Stored):
             continue
-        assumed = FieldTreatments(write, before).changes_with_treatment(Treatment.ASSUMED)
-        if _is_known_change(write, before):
-            fields.setdefault(write.name, {}).update(dict.fromkeys(map(_field_name, assumed)))
         if isinstance(write.after.typed_object, PodOwner | Pod):
+            assumed = FieldTreatments(write, before).changes_with_treatment(Treatment.ASSUMED)
+            fields.setdefault(write.name, {}).update(dict.fromkeys(map(field_name, assumed)))
             # Of an object that is written several times, compare the first and the last version.
             oldest = (
                 versions[write.name][0] if write.name in versions else write.before.typed_object
             )
             versions[write.name] = oldest, write.after.typed_object
     assumptions = []
-    for name in dict.fromkeys((*versions, *fields)):
-        assumption = _assumption_about(
-            name, tuple(fields.get(name, ())), versions.get(name), before, services
-        )
+    for name, pair in versions.items():
+        assumption = _assumption_about(name, tuple(fields.get(name, ())), pair, before, services)
         if assumption.images or assumption.fields:
             assumptions.append(assumption)
     assumptions += _assumptions_on_values(writes)
@@ -129,21 +132,7 @@ def _services_after(writes: Iterable[Write], before: Snapshot) -> Mapping[str, S
     return services
 
 
-def _is_known_change(write: Write, before: Snapshot) -> bool:
-    """Return whether the fields that a write reports as changed really are.
-
-    If the object's kind was not read, its manifest may be the same as what the cluster has.
-    """
-    was_compared = bool(write.before.document)
-    is_edit = not write.after.document  # such as a patch, which names only what it changes
-    if was_compared or is_edit:
-        return True
-    if write.after.typed_object is not None:
-        return before.was_read(type(write.after.typed_object), write.name.namespace)
-    return before.has_listed_untyped(write.name.kind, write.name.namespace)
-
-
-def _field_name(change: FieldChange) -> str:
+def field_name(change: FieldChange) -> str:
     """Return the short name of a changed field, such as "env" for any environment variable.
 
     The keys below that level may reveal too much, and would be too many to list.
@@ -155,13 +144,11 @@ def _field_name(change: FieldChange) -> str:
 def _assumption_about(
     name: ObjectName,
     fields: tuple[str, ...],
-    versions: Versions | None,
+    versions: Versions,
     before: Snapshot,
     services: Mapping[str, Service] | None,
 ) -> Assumption:
-    """Return what is assumed about one object. `versions` is None if the object has no pods."""
-    if versions is None:
-        return Assumption(without_api_group(name), fields)
+    """Return what is assumed about one workload or pod."""
     old, new = versions
     if returns_to_running_revision(new, before):
         return Assumption(name, ())
@@ -169,8 +156,33 @@ def _assumption_about(
     # Images are named apart, and a new workload has no changed fields.
     fields = tuple(field for field in fields if field != "image") if old else ()
     rolls_out = old is not None and templates_of(old) != templates_of(new)
-    if_not = _describe_failed_rollout(old, new, before, services) if old and rolls_out else ""
+    if_not = ""
+    if old and rolls_out:
+        if_not = _describe_failed_rollout(old, new, before, services, only_image=not fields)
+    if if_not and if_not != STAYS_DOWN and old:
+        if_not = _describe_late_failure(old, new, fields) or if_not
     return Assumption(name, fields, new_images, if_not, has_pods=True)
+
+
+def _describe_late_failure(old: Object, new: Object, fields: Collection[str]) -> str:
+    """Return a sentence on a change whose failure no rollout notices; empty if there is none."""
+    old_limits, new_limits = _limits_of(old), _limits_of(new)
+    for (container, resource), limit in new_limits.items():
+        if resource in _ENDING_LIMITS and limit < old_limits.get((container, resource), inf):
+            age = "lower" if (container, resource) in old_limits else "new"
+            return f"A {age} {resource} limit can pass the rollout, and kill all pods later"
+    if late := next((field for field in fields if field in _LATE_FIELDS), None):
+        return f"A wrong {late} can pass the rollout, and make all pods fail later"
+    return ""
+
+
+def _limits_of(item: Object) -> dict[tuple[str, str], float]:
+    containers = (c for template in templates_of(item) for c in containers_of(template.spec))
+    return {
+        (container.name, resource): to_whole_units(limit)
+        for container in containers
+        for resource, limit in container.resources.limits.items()
+    }
 
 
 def _images_of(item: Object | None) -> list[str]:
@@ -181,7 +193,12 @@ def _images_of(item: Object | None) -> list[str]:
 
 
 def _describe_failed_rollout(
-    old: Object, new: Object, before: Snapshot, services: Mapping[str, Service] | None
+    old: Object,
+    new: Object,
+    before: Snapshot,
+    services: Mapping[str, Service] | None,
+    *,
+    only_image: bool,
 ) -> str:
     """Return a sentence on what happens to a rollout whose new pods never become Ready.
 
@@ -208,10 +225,11 @@ def _describe_failed_rollout(
         traffic = describe_lost_traffic(pods_of(before, old), before, services) or traffic
     serving = f"the rollout stops, and {traffic}"
     settings = start_settings_of(new, before)
-    if settings is None:  # it is unknown whether the pods have a readiness probe
-        return f"If a new pod never becomes Ready, {serving}"
-    if not settings.has_probe:
+    if settings is not None and not settings.has_probe:
         return "Without a readiness probe, pods that start and then fail replace all old ones"
+    # "If not" would also cover a pod that is Ready and does not work.
+    if settings is None or not only_image:
+        return f"If a new pod never becomes Ready, {serving}"
     return f"If not, {serving}"
 
 

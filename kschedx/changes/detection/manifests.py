@@ -9,6 +9,7 @@ detectors find the risks as for any other change.
 from collections.abc import Sequence
 
 from kschedx.base.record import replace
+from kschedx.changes.deploy.manifests.simulated import SimulatedApply
 from kschedx.changes.deploy.writes import put_node_action
 from kschedx.changes.detection.detectors.table import find_issues
 from kschedx.changes.detection.new_pods.analysis import NewPodAnalysis
@@ -53,7 +54,7 @@ def assess_manifests(analysis: NewPodAnalysis) -> ChangeResult:
         result,
         options=options,
         has_unread_input=bool(plan.unchecked.unrendered or plan.unchecked.skipped),
-        knows_earlier_state=plan.base is not None or not plan.before.is_invented,
+        knows_earlier_state=plan.knows_earlier_state,
         refusals=tuple(refusals_in(plan)),
         write_doubts=doubts,
         may_roll_out=[applied.targets_by_name[name].item for name in plan.seem_unchanged],
@@ -63,6 +64,19 @@ def assess_manifests(analysis: NewPodAnalysis) -> ChangeResult:
             *hook_issues(analysis),
             *_node_issues(analysis),
         ),
+    )
+
+
+def result_of_writes(applied: SimulatedApply) -> ChangeResult:
+    """Return a result that has only what a deployment writes and deletes."""
+    plan = applied.plan
+    return ChangeResult(
+        AssessmentOptions(before=plan.before, writes=plan.writes),
+        find_issues,
+        [applied],
+        effects=(),
+        targets=applied.targets,
+        knows_earlier_state=plan.knows_earlier_state,
     )
 
 

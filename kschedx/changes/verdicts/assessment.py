@@ -24,6 +24,7 @@ from kschedx.base.words import (
     join_all,
 )
 from kschedx.changes.verdicts.assumption import Assumption, assumption_rows
+from kschedx.changes.verdicts.change_list import ObjectChange
 from kschedx.changes.verdicts.evidence_rows import evidence_rows
 from kschedx.changes.verdicts.risk import (
     Doubt,
@@ -80,6 +81,8 @@ class Assessment(Record):
     """The further refused fields of a workload. Of all its refusals, `risks` has only the first."""
     writes: tuple[WriteEvidence, ...] = ()
     """What shows that the API server accepts each write."""
+    changes: tuple[ObjectChange, ...] = ()
+    """The objects that the change alters. Only the assessment of a whole report lists them."""
 
     @classmethod
     def of(cls, risks: Iterable[Risk], doubts: Iterable[Doubt] = ()) -> Self:

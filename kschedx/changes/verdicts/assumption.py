@@ -2,7 +2,7 @@
 
 kschedx simulates scheduling, but not the application. So the answer on a change has a line such as
 "Assumes: that image web:2 exists and starts". This module holds the facts for that line, one
-`Assumption` for each changed object, and words them.
+`Assumption` for each changed workload, and words them.
 """
 
 from collections.abc import Iterator, Sequence
@@ -112,23 +112,20 @@ def _clauses(assumptions: Sequence[Assumption]) -> Iterator[str]:
     elif images:
         yield f"{len(images)} new images exist and start"
 
-    changed = [assumption for assumption in assumptions if assumption.fields]
-    if workloads := [assumption for assumption in changed if assumption.has_pods]:
+    if workloads := [assumption for assumption in assumptions if assumption.fields]:
         # "It" refers to the image, if the only new image belongs to the only changed workload.
         is_of_image = len(images) == len(workloads) == 1 and workloads[0].images
-        subject = "it works" if is_of_image else _subject_and_verb(workloads, "workload")
+        subject = "it works" if is_of_image else _subject_and_verb(workloads)
         fields = dict.fromkeys(field for assumption in workloads for field in assumption.fields)
         yield f"{subject} with the new {join_few_names(list(fields))}"
-    if others := [assumption for assumption in changed if not assumption.has_pods]:
-        yield f"{_subject_and_verb(others, 'object')} as written"
     yield from (assumption.reliance for assumption in assumptions if assumption.reliance)
 
 
-def _subject_and_verb(assumptions: Sequence[Assumption], noun: str) -> str:
-    """Return words such as "Service a works", or "Service a and 4 other objects work"."""
+def _subject_and_verb(assumptions: Sequence[Assumption]) -> str:
+    """Return words such as "Job a works", or "Job a and 4 other workloads work"."""
     names = [str(assumption.object) for assumption in assumptions]
     if len(names) > _MAX_NAMED:
-        names = [names[0], f"{len(names) - 1} other {noun}s"]
+        names = [names[0], f"{len(names) - 1} other workloads"]
     return f"{join_all(names)} {inflect(len(assumptions), 'works', 'work')}"
 
 

@@ -54,6 +54,7 @@ from kschedx.model.snapshot.allow_list import (
     apply_allow_list_with_messages,
 )
 from kschedx.model.snapshot.coverage import InputCoverage, Omission
+from kschedx.model.snapshot.listed_objects import lists_to_save
 from kschedx.model.snapshot.served_api import encode_api
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.model.snapshot.texts import TextCategory
@@ -187,7 +188,7 @@ def _encode_items(snapshot: Snapshot, *, with_tables: bool) -> Iterator[bytes]:
             # API types have no apiVersion and kind, so `head` replaces each object's first "{".
             head = f'{{"apiVersion":"{kind.api_version}","kind":"{kind.kind}",'.encode()
             yield from (head + encode(item)[1:] for item in items)
-    yield from encode_api(snapshot.api)
+    yield from encode_api(snapshot.api, lists_to_save(snapshot))
 
 
 def with_short_digests(snapshot: Snapshot) -> Snapshot:

@@ -1,4 +1,4 @@
-"""`LiveApi`: asks a live cluster for its kinds, for their schemas, and for single objects.
+"""`LiveApi`: asks a live cluster for its kinds, for their schemas, and for objects of any kind.
 
 Every user may read discovery and /openapi/v3. Each request is sent only when an answer needs it,
 and at most once. What the server does not tell stays unknown.
@@ -9,14 +9,18 @@ from contextlib import closing
 from functools import partial
 from http import HTTPStatus
 from typing import Any, Final
+from urllib.parse import urlencode
 
 import msgspec
 
 from kschedx.base.errors import KschedxError
 from kschedx.base.nested_values import mappings_in_list, text_at, value_at
+from kschedx.base.record import replace
 from kschedx.input.live.client import ClusterConnection, HttpResponse
 from kschedx.input.live.discovery import Discovery
+from kschedx.input.live.lister import MAX_SELECTED_ITEMS, PAGE_ITEMS
 from kschedx.input.live.retries import (
+    FORBIDDEN,
     MAX_CUSTOM_TRIES,
     ExpiredError,
     RetryingReader,
@@ -31,6 +35,7 @@ from kschedx.model.snapshot.coverage import ABSENT, Found, Gap, Unknown
 from kschedx.model.snapshot.served_api import (
     ServedApi,
     ServedKind,
+    ServedList,
     ServedObject,
     needs_definition,
 )
@@ -50,6 +55,7 @@ class LiveApi(ServedApi):
         self._discovered = discovery.kinds_by_version()
         self._replies: dict[str, Reply] = {}
         """The reply to each GET so far, by its path."""
+        self._lists: dict[ServedList, Sequence[Value] | Unknown] = {}
 
     @property
     def api_versions(self) -> Sequence[str]:
@@ -64,10 +70,15 @@ class LiveApi(ServedApi):
 
     def kinds_named(self, word: str) -> Iterator[ServedKind]:
         if "." not in word:  # any group may have it
-            self._get(
-                [version_path(each) for each, kinds in self._discovered.items() if kinds is None]
-            )
+            self._discover(self.api_versions)
         return super().kinds_named(word)
+
+    def custom_kinds(self) -> Iterator[ServedKind]:
+        self._discover(list(filter(needs_definition, self.api_versions)))
+        return super().custom_kinds()
+
+    def _discover(self, api_versions: Sequence[str]) -> None:
+        self._get([version_path(each) for each in api_versions if self._discovered[each] is None])
 
     def schema_of(self, kind: ServedKind) -> Value | None:
         (reply,) = self._get([_schemas_path(kind.api_version)])
@@ -91,6 +102,13 @@ class LiveApi(ServedApi):
         replies = self._get(paths) + [Reply(0)] * (len(addresses) - len(paths))
         return [_found(kind, reply) for (kind, _, _), reply in zip(addresses, replies, strict=True)]
 
+    def list_objects(self, lists: Sequence[ServedList]) -> Sequence[Sequence[Value] | Unknown]:
+        if new := [each for each in dict.fromkeys(lists) if each not in self._lists]:
+            with closing(self._connect()) as cluster:
+                found = in_parallel(partial(_try_list, cluster), new, MAX_PARALLEL_REQUESTS)
+            self._lists.update(zip(new, found, strict=True))
+        return [self._lists[each] for each in lists]
+
     def _get(self, paths: Sequence[str | None]) -> list[Reply]:
         """Return the reply for each path, with the status 0 if there is none."""
         if new := [path for path in dict.fromkeys(paths) if path and path not in self._replies]:
@@ -100,15 +118,39 @@ class LiveApi(ServedApi):
         return [self._replies[path] if path else Reply(0) for path in paths]
 
 
-def _try_get(cluster: ClusterConnection, path: str) -> Reply:
+def _read_json(cluster: ClusterConnection, path: str) -> Value:
     def decode(answer: HttpResponse) -> Value:
         return msgspec.json.decode(read_whole_body(answer, cluster.display_name), type=dict)
 
+    return RetryingReader(cluster).get(path, decode, MAX_CUSTOM_TRIES)
+
+
+def _try_list(cluster: ClusterConnection, wanted: ServedList) -> Sequence[Value] | Unknown:
+    kind, namespace = wanted
+    path = path_of(replace(kind, is_namespaced=bool(namespace)), namespace)
+    type_meta = {"apiVersion": kind.api_version, "kind": kind.kind}
+    objects: list[Value] = []
+    query: dict[str, str | int] = {"limit": PAGE_ITEMS}
+    try:
+        for _ in range(MAX_SELECTED_ITEMS // PAGE_ITEMS if path else 0):
+            page = _read_json(cluster, f"{path}?{urlencode(query)}")
+            if not isinstance(page.get("items", ""), list | None):
+                break
+            objects += (type_meta | item for item in mappings_in_list(page["items"]))
+            query["continue"] = text_at(page, "metadata.continue")
+            if not query["continue"]:
+                return objects
+    except UnreadableError as error:
+        return Unknown(kind.kind, Gap.UNREADABLE) if str(error) == FORBIDDEN else ()
+    except KschedxError, ExpiredError:
+        pass
+    return Unknown(kind.kind, Gap.FAILED)
+
+
+def _try_get(cluster: ClusterConnection, path: str) -> Reply:
     try:
         if path.startswith(_OPEN_API):  # this is no object of the API
-            return Reply(
-                HTTPStatus.OK, value=RetryingReader(cluster).get(path, decode, MAX_CUSTOM_TRIES)
-            )
+            return Reply(HTTPStatus.OK, value=_read_json(cluster, path))
         return get(cluster, path)
     except KschedxError, UnreadableError, ExpiredError:
         return Reply(0)

@@ -37,6 +37,28 @@ class ServiceAddress(Struct, frozen=True):
     """The name of the variable; empty for an argument, and in a snapshot file."""
     may_be_replaced: bool = False
     """Whether an edit of a workload from a snapshot file may have overwritten the address."""
+    config_map: str = ""
+    """The ConfigMap from which the variable has its value; empty if the pod states it."""
+    key: str = ""
+    """The key in that ConfigMap; empty in a snapshot file."""
+
+    @property
+    def target(self) -> tuple[str, str, int]:
+        """The namespace, the Service and the port."""
+        return self.namespace, self.service, self.port
+
+
+class VariableSource(Struct, frozen=True):
+    """A ConfigMap from which a container takes one variable, or all that it has."""
+
+    container: str
+    config_map: str
+    key: str = ""
+    """The only key that is taken; empty for `envFrom`."""
+    variable: str = ""
+    """The name of the variable, or for `envFrom` the prefix of the names."""
+    overridden: tuple[str, ...] = ()
+    """The variables that the container states itself, which outrank those of `envFrom`."""
 
 
 class PodLinks(Struct, frozen=True):
@@ -46,6 +68,8 @@ class PodLinks(Struct, frozen=True):
     """The volumes that any container has in volumeMounts or volumeDevices."""
     addresses: tuple[ServiceAddress, ...] = ()
     """The addresses. One that is not "full" counts only if there is such a Service."""
+    variable_sources: tuple[VariableSource, ...] = ()
+    """The ConfigMaps that may have further addresses. A snapshot file has those addresses."""
     numbers: tuple[int, ...] = ()
     """The possible ports in variables, arguments, commands and annotations.
 

@@ -116,6 +116,27 @@ SECRET_NAMES: Final = {
 
 If the field is absent, the Secret has the name of the resource.
 """
+ONLY_REPORT: Final = frozenset(
+    {
+        "acme.cert-manager.io",
+        "aquasecurity.github.io",
+        "cilium.io/CiliumEndpoint",
+        "cilium.io/CiliumEndpointSlice",
+        "cilium.io/CiliumIdentity",
+        "cilium.io/CiliumNode",
+        "cert-manager.io/CertificateRequest",
+        "custom.metrics.k8s.io",
+        "external.metrics.k8s.io",
+        "kueue.x-k8s.io/Workload",
+        "metrics.k8s.io",
+        "openreports.io",
+        "packages.operators.coreos.com",
+        "reports.kyverno.io",
+        "spdx.softwarecomposition.kubescape.io",
+        "wgpolicyk8s.io",
+    }
+)
+"""The API groups and kinds whose many objects only record something, and need no other object."""
 _PURPOSES: Final = {
     ResourcePurpose.ROUTE: {
         "gateway.networking.k8s.io": "GRPCRoute Gateway HTTPRoute TCPRoute TLSRoute UDPRoute",

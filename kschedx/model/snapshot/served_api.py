@@ -1,6 +1,7 @@
 """`ServedApi`: the kinds that a cluster serves, with the schemas of its custom kinds.
 
 A live cluster is asked for them, and a snapshot file has them as items of the kind `ServedKinds`.
+Both also list objects of the kinds without a type, of which a file has only the references.
 Any other input tells nothing, and has `UNKNOWN_API`.
 """
 
@@ -11,9 +12,10 @@ from typing import Any, Final
 import msgspec
 
 from kschedx.base.errors import KschedxError
-from kschedx.base.record import Record
+from kschedx.base.nested_values import mappings_in_list
+from kschedx.base.record import Record, replace
 from kschedx.model.api.schema import Value
-from kschedx.model.snapshot.coverage import Found
+from kschedx.model.snapshot.coverage import Found, Gap, Unknown
 
 SAVED_KIND: Final = "ServedKinds"
 """The kind of the items in which a snapshot file has the kinds of one API version."""
@@ -70,6 +72,8 @@ def needs_definition(api_version: str) -> bool:
 
 ServedObject = tuple[ServedKind, str, str]
 """The kind, the namespace and the name of one object."""
+ServedList = tuple[ServedKind, str]
+"""A kind, and the namespace in which it is listed; "" for all."""
 
 
 class ServedApi:
@@ -94,6 +98,19 @@ class ServedApi:
     def fetch(self, addresses: Sequence[ServedObject]) -> Sequence[Found[Value]]:
         """Get single objects from a live cluster."""
         raise NotImplementedError
+
+    def list_objects(self, lists: Sequence[ServedList]) -> Sequence[Sequence[Value] | Unknown]:
+        """Return the objects of each list, or why they are not known."""
+        return [Unknown(kind.kind, Gap.NOT_REQUESTED) for kind, _ in lists]
+
+    def custom_kinds(self) -> Iterator[ServedKind]:
+        """Yield each kind that is not Kubernetes' own, in its preferred version."""
+        seen: set[tuple[str, str]] = set()
+        for api_version in filter(needs_definition, self.api_versions or ()):
+            for kind in (self.kinds_in(api_version) or {}).values():
+                if (kind.group, kind.kind) not in seen:
+                    seen.add((kind.group, kind.kind))
+                    yield kind
 
     def fetch_schemas(self, api_versions: Sequence[str]) -> None:
         """Get from a live cluster, all at once, what `kinds_in` and `schema_of` will need."""
@@ -120,12 +137,18 @@ class _SavedKind(msgspec.Struct, frozen=True, rename="camel", omit_defaults=True
     schema: msgspec.Raw = msgspec.Raw(b"null")
 
 
-class _SavedVersion(msgspec.Struct, frozen=True, rename="camel"):
+class _SavedVersion(msgspec.Struct, frozen=True, rename="camel", omit_defaults=True):
     api_version: str
     kind: str
     group_version: str
     kinds: tuple[_SavedKind, ...] | None
     """None if the server did not tell, as for an aggregated API that is down."""
+    lists: dict[str, msgspec.Raw] = {}
+    """The objects of each list by its `_list_key`, or null if the list is forbidden."""
+
+
+def _list_key(kind: ServedKind, namespace: str) -> str:
+    return "/".join(filter(None, (f"{kind.plural}.{kind.group}", namespace)))
 
 
 class SavedApi(ServedApi):
@@ -134,6 +157,7 @@ class SavedApi(ServedApi):
     def __init__(self) -> None:
         self._kinds: dict[str, tuple[_SavedKind, ...] | None] = {}
         self._schemas: dict[ServedKind, Any] = {}
+        self._lists: dict[str, msgspec.Raw] = {}
 
     def add(self, item: msgspec.Raw | Value, file: str) -> None:
         """Add an item of the kind `SAVED_KIND` from a file. Raises KschedxError."""
@@ -144,6 +168,7 @@ class SavedApi(ServedApi):
             problem = f"{file}: an item of the kind {SAVED_KIND} is damaged"
             raise KschedxError("wrong-type", problem, hint="take the snapshot again") from error
         self._kinds[saved.group_version] = saved.kinds
+        self._lists |= saved.lists
 
     @property
     def api_versions(self) -> Sequence[str]:
@@ -173,9 +198,25 @@ class SavedApi(ServedApi):
         schema = self._schemas[kind]
         return schema if isinstance(schema, dict) else None
 
+    def list_objects(self, lists: Sequence[ServedList]) -> Sequence[Sequence[Value] | Unknown]:
+        return [self._saved_list(*each) for each in lists]
 
-def encode_api(api: ServedApi) -> Iterator[bytes]:
-    """Yield the items with which a snapshot file keeps an API; none if it is not known."""
+    def _saved_list(self, kind: ServedKind, namespace: str) -> Sequence[Value] | Unknown:
+        text = self._lists.get(_list_key(kind, namespace))
+        if text is None:
+            return Unknown(kind.kind, Gap.NOT_REQUESTED)
+        objects = msgspec.json.decode(text)
+        return Unknown(kind.kind, Gap.UNREADABLE) if objects is None else mappings_in_list(objects)
+
+
+def encode_api(
+    api: ServedApi, lists: Mapping[ServedList, Sequence[Value] | None]
+) -> Iterator[bytes]:
+    """Yield the items with which a snapshot file keeps an API and lists; none if it is unknown."""
+    saved_lists = {
+        _list_key(*key): msgspec.Raw(msgspec.json.encode(objects, order="sorted"))
+        for key, objects in lists.items()
+    }
     versions = [version for version in api.api_versions or () if not is_always_served(version)]
     api.fetch_schemas(versions)
     # The item for the core group tells a cluster without other kinds from an older snapshot.
@@ -183,7 +224,7 @@ def encode_api(api: ServedApi) -> Iterator[bytes]:
         kinds = None if api_version == "v1" else api.kinds_in(api_version)
         saved = kinds and tuple(_saved(kinds[name], api) for name in sorted(kinds))
         item = _SavedVersion("kschedx.io/v1", SAVED_KIND, api_version, saved or None)
-        yield msgspec.json.encode(item)
+        yield msgspec.json.encode(replace(item, lists=saved_lists) if api_version == "v1" else item)
 
 
 def is_always_served(api_version: str) -> bool:

@@ -24,6 +24,7 @@ from kschedx.base.record import Record, field, replace
 from kschedx.model.api.core import Namespace
 from kschedx.model.api.meta import Object, OwnerReference
 from kschedx.model.api.pod import Pod
+from kschedx.model.api.pod_links import ServiceAddress
 from kschedx.model.api.workloads.deployment import Deployment
 from kschedx.model.snapshot import kinds
 from kschedx.model.snapshot.coverage import ABSENT, Found, Gap, InputCoverage, Unknown
@@ -168,6 +169,10 @@ class ConfigContents(Record):
     """The keys that the change has written in `binaryData`."""
     is_new: bool = False
     """Whether the object is known not to have existed before the change."""
+    is_wiped: bool = False
+    """Whether a patch or a replace has left the object without any content."""
+    emptied_keys: frozenset[str] = frozenset()
+    """The keys that a patch has set to the empty string."""
 
     @property
     def may_lack_any(self) -> bool:
@@ -235,6 +240,10 @@ class Snapshot(Record):
 
     None means that the live cluster was asked for the object, and that it does not exist.
     """
+    config_addresses: Mapping[tuple[str, str], Mapping[str, tuple[ServiceAddress, ...]]] = field(
+        default_factory=dict
+    )
+    """The addresses in each key of the ConfigMaps that were fetched, by namespace and name."""
     config_binary_keys: Mapping[tuple[str, str, str], frozenset[str]] = field(default_factory=dict)
     """The keys that --read-keys has found in `binaryData`, which a variable cannot use."""
     immutable_objects: frozenset[tuple[str, str, str]] = frozenset()

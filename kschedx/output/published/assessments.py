@@ -6,6 +6,7 @@ from kschedx.base.record import Record
 from kschedx.changes.verdicts.assessment import Assessment
 from kschedx.changes.verdicts.assumption import Assumption
 from kschedx.changes.verdicts.blamed_part import BlamedPart
+from kschedx.changes.verdicts.change_list import ChangeAction, ObjectChange
 from kschedx.changes.verdicts.risk import Doubt, DoubtCode, Risk, RiskCode, Verdict
 from kschedx.diagnosis.obstacles.obstacle import PodObstacle
 from kschedx.model.cluster.wording.references import ObjectName
@@ -27,6 +28,8 @@ class AssessmentJson(Record):
     """The verdict of the worst risk; without a risk, `not-checked` if there is a doubt."""
     writes: tuple[WriteEvidence, ...]
     """What shows that the API server accepts each object that the change creates or updates."""
+    changes: tuple[ObjectChange, ...]
+    """For `try` and `check`, the objects that the change creates, alters or deletes."""
 
     @classmethod
     def convert(cls, assessment: Assessment) -> Self:
@@ -36,6 +39,7 @@ class AssessmentJson(Record):
             assumptions=assessment.assumptions,
             verdict=assessment.verdict,
             writes=assessment.writes,
+            changes=assessment.changes,
         )
 
 
@@ -136,3 +140,27 @@ class WriteJson(Record):
     @classmethod
     def convert(cls, write: WriteEvidence) -> Self:
         return cls(object=write.object, evidence=write.evidence)
+
+
+@published_form_of(ObjectChange)
+class ObjectChangeJson(Record):
+    """An object that the change creates, alters or deletes. No value of a field is shown."""
+
+    action: ChangeAction
+    object: ObjectName
+    fields: tuple[str, ...]
+    """The short names of the changed fields, such as "image" or "data.timeout"."""
+    users: tuple[ObjectName, ...]
+    """The remaining objects that name an altered or deleted one, as far as they were read."""
+    message: str
+    """The same as a clause."""
+
+    @classmethod
+    def convert(cls, change: ObjectChange) -> Self:
+        return cls(
+            action=change.action,
+            object=change.object,
+            fields=change.fields,
+            users=change.users,
+            message=change.message,
+        )

@@ -11,6 +11,8 @@ from typing import Final
 
 from kschedx.base.lazy_regex import lazy_compile
 from kschedx.changes.verdicts.assumption import summary_rows
+from kschedx.changes.verdicts.change_list import HEADINGS as CHANGE_HEADINGS
+from kschedx.changes.verdicts.change_list import ChangeTable
 from kschedx.output.reports.cards.card import WhatToDo
 from kschedx.output.reports.cards.check import group_similar_notes, problem_card, summary_card
 from kschedx.output.reports.check import CheckReport, Problem
@@ -24,6 +26,8 @@ MAX_PROBLEMS: Final = 100
 """Maximum number of cards, and of objects in the table of one card."""
 _MAX_LENGTH: Final = 60_000
 """Maximum number of characters in the cards, because GitHub limits a comment to 65,536."""
+_MAX_CHANGES: Final = 25
+"""Maximum number of collapsed changes, which must fit the rest of that limit."""
 _MAX_OPEN_CARDS: Final = 3
 """The number of cards at the top that are shown expanded."""
 
@@ -46,6 +50,7 @@ def render_markdown(report: CheckReport, source: str = "") -> str:
         f"### kschedx check {verdict}",
         f"{_escape(report.message)} Simulated with {_escape(report.scheduler_name)}.",
         *cards,
+        *_change_table(ChangeTable.of(report.changes)),
         "\n".join(_row_bullets(summary_rows(report.assumptions))),
         *map(_escape, closing_lines),
     )
@@ -124,6 +129,26 @@ def _effect_table(table: EffectTable) -> Iterator[str]:
             lines.append(_table_line((*line.cells, line.note)))
     yield "\n".join(lines)
     yield from (f"- {_escape(sentence)}" for sentence in table.hidden_line_summaries)
+
+
+def _change_table(table: ChangeTable) -> Iterator[str]:
+    """Yield the table of the altered objects, and then its further lines, collapsed."""
+    head = [_table_line(map(str.capitalize, CHANGE_HEADINGS)), "|---" * len(CHANGE_HEADINGS) + "|"]
+    shown, hidden = (
+        [
+            _table_line(line.cells(details=False))
+            for line in table.lines
+            if line.is_detail is is_detail
+        ]
+        for is_detail in (False, True)
+    )
+    if shown:
+        yield "\n".join((*head, *shown))
+    if shown and hidden:
+        yield f"<details><summary>{_escape_in_tag(table.hidden_line_summary)}</summary>"
+        yield "\n".join((*head, *hidden[:_MAX_CHANGES]))
+        yield f"and {omitted} more" if (omitted := len(hidden[_MAX_CHANGES:])) else ""
+        yield "</details>"
 
 
 def _table_line(cells: Iterable[str]) -> str:

@@ -27,6 +27,7 @@ from kschedx.changes.deploy.target import WorkloadDifference
 from kschedx.changes.detection.new_pods.additions import AssumedAddition
 from kschedx.changes.verdicts.assessment import Assessment
 from kschedx.changes.verdicts.assumption import Assumption
+from kschedx.changes.verdicts.change_list import ObjectChange
 from kschedx.changes.verdicts.doubt_subject import Uncertainty
 from kschedx.changes.verdicts.risk import ChangeOutcome, Doubt, RiskCode, RiskTopic, Verdict
 from kschedx.findings.accept import without_accepted
@@ -279,6 +280,7 @@ class CheckReport(Report, kw_only=True):
     """The settings that decide which findings make the check fail, such as --fail-on."""
     writes: Hidden[tuple[WriteEvidence, ...]] = ()
     """What shows that the API server accepts each write. It is a part of `assessment`."""
+    changes: Hidden[tuple[ObjectChange, ...]] = ()
     assumptions: Hidden[tuple[Assumption, ...]] = ()
     nodes_unread: Hidden[bool] = False
     """Whether the nodes of a real cluster were not read, so that `node_count` is 0."""
@@ -352,7 +354,9 @@ class CheckReport(Report, kw_only=True):
         combined = Assessment.combine(
             [*(finding.assessment for finding in self.findings), unreported_doubts, self._unaudited]
         )
-        return replace(combined, assumptions=self.assumptions, writes=self.writes)
+        return replace(
+            combined, assumptions=self.assumptions, writes=self.writes, changes=self.changes
+        )
 
     @property
     def _unaudited(self) -> Assessment:

@@ -144,7 +144,7 @@ class Server:
     def fetch(self, objects: Iterable[RequestedObject]) -> None:
         """Ask a live cluster for the stored versions and the schemas of objects to be written."""
         if self.initial.api.is_live:
-            fetch_written_objects(list(objects), self.initial.api, self.definitions, self.known)
+            fetch_written_objects(list(objects), self.initial, self.definitions, self.known)
 
     def known_fields_of(self, item: Object) -> Knowledge:
         """Return which fields `document(item)` has."""

@@ -182,6 +182,11 @@ class ApplyPlan(Record, dict=True):
         )
 
     @property
+    def knows_earlier_state(self) -> bool:
+        """False if there is neither a cluster nor a base, so that every object seems new."""
+        return self.base is not None or not self.before.is_invented
+
+    @property
     def writes(self) -> list[Write]:
         """All writes, and then the deletions."""
         deletions = (Deleted(Version(item)) for item in self.pruned)
@@ -235,8 +240,8 @@ class ApplyPlan(Record, dict=True):
                 before = contents_before(name.as_tuple, self.before)
                 contents[name.as_tuple] = contents_after(write, before, replaces=False)
             # An operator makes a Secret for a resource such as a Certificate.
-            for secret in secrets_made_by_operator(write):
-                contents[secret.as_tuple] = ConfigContents(assumes_all_keys=True)
+            for secret, made in secrets_made_by_operator(write):
+                contents[secret.as_tuple] = made
         return {**self.before.written_configs, **contents}
 
     @property

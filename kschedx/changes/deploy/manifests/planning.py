@@ -45,7 +45,6 @@ from kschedx.model.snapshot.admission.unread_fields import with_unknown_fields
 from kschedx.model.snapshot.kinds import (
     APPLIED_WORKLOADS,
     BY_TYPE,
-    LINK_END_BY_NAME,
     OPERATOR_KINDS,
 )
 from kschedx.model.snapshot.snapshot import Snapshot, key_of
@@ -330,8 +329,7 @@ def _unread_deletions(change: ManifestChange, plan: ApplyPlan) -> Iterator[Write
             continue
         tool = change.base.deployer(key).tool or applying_tool(plan.release_owners)
         name = ObjectName(*key)
-        # A tool that prunes a Service also prunes the Ingress that has led to it.
-        is_assumed = plan.sync.method.removes_if_owner_unknown and name.kind in LINK_END_BY_NAME
+        is_assumed = plan.sync.method.removes_if_owner_unknown
         prunes = (tool.remembers_releases or is_assumed) if change.prune is None else change.prune
         options = ObjectOptions(plan.before, None, last_applied=manifest.metadata_object)
         if prunes and not _is_kept(name, options, tool, plan):

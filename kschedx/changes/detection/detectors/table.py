@@ -44,6 +44,7 @@ from kschedx.changes.detection.detectors import (
     unfinished,
     unplaced,
     unread,
+    users,
     waiting_faults,
 )
 from kschedx.changes.detection.orders import with_targets_and_commands
@@ -86,6 +87,7 @@ DETECTORS: Final[Sequence[Detector]] = (
     doubts.detect,  # something was not read, or is not simulated
     traffic.detect,  # a Service may lose its pods, or loses them for a time
     links.detect,  # a port, a name or a selector no longer agrees with another object
+    users.detect,  # something goes that another object names
     no_rollout.detect,  # the next rollout would get stuck
     blocks_drain.detect,  # a disruption budget would block later drains
     side_effects.detect,  # something else happens that is probably not meant

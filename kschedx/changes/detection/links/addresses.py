@@ -17,9 +17,11 @@ from kschedx.changes.detection.links.pod_addresses import UsedAddress, addresses
 from kschedx.changes.verdicts.origin import RiskOrigin, SuspectField
 from kschedx.changes.verdicts.repairs import Repair
 from kschedx.changes.verdicts.risk import Doubt, DoubtCode
-from kschedx.model.api.core import Service, ServicePort
+from kschedx.model.api.core import ConfigMap, Service, ServicePort
+from kschedx.model.api.meta import Object
 from kschedx.model.api.pod_links import ServiceAddress
 from kschedx.model.cluster.wording.references import ObjectName
+from kschedx.model.snapshot.admission.config_addresses import known_addresses
 from kschedx.model.snapshot.admission.pod_links import pod_links_of
 
 
@@ -37,13 +39,9 @@ def changes_addresses(changed: ChangedObject) -> bool:
     if new is None or not new.addresses:
         return False
     old = changed.old_links
-    old_targets = set(map(_target_of, old.addresses if old else ()))
-    added = (address for address in new.addresses if _target_of(address) not in old_targets)
+    old_targets = {address.target for address in (old.addresses if old else ())}
+    added = (address for address in new.addresses if address.target not in old_targets)
     return any(_may_name_service(address, changed) for address in added)
-
-
-def _target_of(address: ServiceAddress) -> tuple[str, str, int]:
-    return address.namespace, address.service, address.port
 
 
 def _may_name_service(address: ServiceAddress, changed: ChangedObject) -> bool:
@@ -70,6 +68,8 @@ def removes_service_or_port(changed: ChangedObject) -> bool:
 def is_touched_by(changed: ChangedObject) -> bool:
     """Return whether an address changes, or a Service in a way that can break one."""
     is_new_service = changed.old is None and isinstance(changed.new, Service)
+    if isinstance(changed.item, ConfigMap):  # it is among the changes only if its addresses differ
+        return True
     return is_new_service or removes_service_or_port(changed) or changes_addresses(changed)
 
 
@@ -299,11 +299,20 @@ def _unless_unknown(
     before = change.before.pod_source((client, 0))
     if used.address.may_be_replaced:
         unknown = "whether the change replaces that address"
-    elif old is None and before and pod_links_of(before.item, change.before.running) is None:
+    elif old is None and before and not _knows_addresses(before.item, used, change):
         unknown = "whether that was so before"
     else:
         return broken
     return _doubt(used, f"{broken.cause}; the input does not show {unknown}")
+
+
+def _knows_addresses(earlier: Object, used: UsedAddress, change: LinkedChange) -> bool:
+    """Return whether the place of an address was read as it was before the change."""
+    links = pod_links_of(earlier, change.before.running)
+    name = used.address.config_map
+    if links is None or all(source.config_map != name for source in links.variable_sources):
+        return links is not None
+    return known_addresses(earlier.namespace, name, change.start) is not None
 
 
 def _doubt(used: UsedAddress, cause: str) -> Doubt:

@@ -50,11 +50,11 @@ def touches_cluster_role_bindings(changed: ChangedObject) -> bool:
 
 
 def renames_account(changed: ChangedObject) -> bool:
-    """Return whether pods leave an account of their own for another such account."""
+    """Return whether pods leave an account of their own, for another one or for `default`."""
     if not (changed.has_pods and changed.old and changed.new):
         return False
-    names = {service_account_of(item, changed.cluster) for item in (changed.old, changed.new)}
-    return len(names) > 1 and names.isdisjoint((None, "", "default"))
+    old, new = (service_account_of(item, changed.cluster) for item in (changed.old, changed.new))
+    return old not in (None, "", "default") and new not in (None, old)
 
 
 def _bindings_in(cluster: LinkedCluster, namespace: str) -> Sequence[Binding]:
@@ -98,9 +98,12 @@ def explain_renamed_account(old: Link | None, new: Link, change: LinkedChange) -
     if user is None or user.is_switched_off or account.name == "default":
         return None
     successor = ObjectName(
-        account.kind, account.namespace, service_account_of(user.item, change.after.running) or ""
+        account.kind,
+        account.namespace,
+        service_account_of(user.item, change.after.running) or "default",
     )
-    if successor not in change.written or successor == account:
+    is_fallback = successor.name == "default"
+    if successor == account or not (is_fallback or successor in change.written):
         return None
     bindings = (*_bindings_in(change.after, account.namespace), *_bindings_in(change.after, ""))
     candidates = _bindings_in(change.after, name.namespace)
@@ -109,22 +112,33 @@ def explain_renamed_account(old: Link | None, new: Link, change: LinkedChange) -
         # With a new binding, or one from before, the account has the rights that are meant for it.
         changed = change.changed.get(ObjectName.of(other))
         has_followed = changed is not None and account in _accounts(changed.old)
-        if successor in _accounts(other) and (
-            other.role_ref == binding.role_ref or not has_followed
-        ):
+        is_own = not (has_followed or is_fallback)
+        if successor in _accounts(other) and (other.role_ref == binding.role_ref or is_own):
             return None
+    role = binding.role_ref
+    clause = f"{name} would no longer give {role.kind} {role.name} to the pods of {user.name}"
+    target = LinkEnd(user.name, in_pod("serviceAccountName"), successor.name)
+    if is_fallback:  # all pods without an account would share rights that `default` gets
+        (path,) = in_pod("serviceAccountName").paths_in(user.name.kind)[:1]
+        return BrokenLink(
+            (Repair((FieldValue(user.name, tuple(map(str, path)), account.name),)),),
+            source=new.source,
+            target=target,
+            stayed_behind=target,
+            clause=clause,
+            cause=f"the change makes them run as the account default, and not as {account.name}",
+        )
     subjects = [
         (each.kind, each.namespace or name.namespace, each.name) for each in binding.subjects
     ]
     index = subjects.index((account.kind, account.namespace, account.name))
     source = LinkEnd(name, SuspectField(("subjects", index, "name")), account.name)
-    role = binding.role_ref
     return BrokenLink(
         (Repair((FieldValue(name, ("subjects", f"[{index}]", "name"), successor.name),)),),
         source=source,
-        target=LinkEnd(user.name, in_pod("serviceAccountName"), successor.name),
+        target=target,
         stayed_behind=source,
-        clause=f"{name} would no longer give {role.kind} {role.name} to the pods of {user.name}",
+        clause=clause,
         cause=f"the change makes them run as {successor}, but its subject is still {account.name}",
     )
 

@@ -17,7 +17,7 @@ from kschedx.changes.detection.endpoints import Endpoints
 from kschedx.changes.detection.links.cluster import LinkedCluster
 from kschedx.changes.detection.result import ChangeResult
 from kschedx.model.api.convert import WrongTypeError
-from kschedx.model.api.core import Namespace, Service
+from kschedx.model.api.core import ConfigMap, Namespace, Service
 from kschedx.model.api.meta import Object, ObjectMeta
 from kschedx.model.api.pod import Pod, PodTemplate
 from kschedx.model.api.pod_links import PodLinks
@@ -25,6 +25,7 @@ from kschedx.model.api.workloads.workload import PodOwner
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.cluster.workloads.ownership import templates_of
 from kschedx.model.ecosystem.custom_resources import makes_pods
+from kschedx.model.snapshot.admission.config_addresses import AddressesByKey, addresses_by_key
 from kschedx.model.snapshot.admission.pod_links import pod_links_of, with_pod_links
 from kschedx.model.snapshot.admission.unread_fields import with_unread_fields
 from kschedx.model.snapshot.kinds import LINK_END_BY_NAME
@@ -190,6 +191,22 @@ def _changed_link_ends(result: ChangeResult, before: Snapshot) -> dict[ObjectNam
     return changed
 
 
+def _addresses_in_config_maps(
+    writes: Iterable[Write],
+) -> tuple[dict[tuple[str, str], AddressesByKey], dict[tuple[str, str], AddressesByKey]]:
+    """Return the known addresses in the written ConfigMaps, before and after the writes."""
+    old: dict[tuple[str, str], AddressesByKey] = {}
+    new: dict[tuple[str, str], AddressesByKey] = {}
+    for write in writes:
+        if write.name.kind == ConfigMap.kind_name and not isinstance(write, Refused):
+            key = write.name.namespace, write.name.name
+            if write.before.document and key not in new:
+                old[key] = addresses_by_key(write.before.document)
+            if write.after.document:
+                new[key] = addresses_by_key(write.after.document)
+    return old, new
+
+
 class LinkedChange(Record, dict=True):
     """A change, as the rows of the table of links see it."""
 
@@ -197,12 +214,22 @@ class LinkedChange(Record, dict=True):
     changed: Mapping[ObjectName, ChangedObject]
     start: Snapshot
     """The cluster before the change, as far as it was read or the last manifests show it."""
+    written_addresses: Mapping[tuple[str, str], AddressesByKey] = {}
+    """The addresses in the ConfigMaps that the change writes, by namespace and name."""
 
     @classmethod
     def of(cls, result: ChangeResult) -> Self:
         start = _with_last_applied_ends(result)
         changed = changed_objects(result.writes, start) | _changed_link_ends(result, start)
-        return cls(result, changed | _rolled_out_without_write(result), start)
+        changed |= _rolled_out_without_write(result)
+        old, new = _addresses_in_config_maps(result.writes)
+        for (namespace, name), addresses in new.items():
+            if addresses and addresses != old.get((namespace, name)):
+                item = ConfigMap(metadata=ObjectMeta(name=name, namespace=namespace))
+                changed.setdefault(ObjectName.of(item), ChangedObject(item, item, start))
+        if old:
+            start = replace(start, config_addresses={**start.config_addresses, **old})
+        return cls(result, changed, start, new)
 
     @cached_property
     def before(self) -> LinkedCluster:
@@ -297,6 +324,8 @@ class LinkedChange(Record, dict=True):
         before = self.result.before
         deleted = [changed.item for changed in changes if changed.new is None]
         snapshot = self.start.with_objects(changed.new for changed in changes if changed.new)
+        addresses = {**snapshot.config_addresses, **self.written_addresses}
+        snapshot = replace(snapshot, config_addresses=addresses)
         namespaces = frozenset(item.name for item in deleted if isinstance(item, Namespace))
         return LinkedCluster(_without(snapshot, deleted), before, namespaces)
 

@@ -182,7 +182,7 @@ def _state_of(
         ports = _ports_of(target, endpoint, cluster)
         if ports is None:
             state = LinkState.UNKNOWN
-        elif any(str(endpoint.value) in (port.name, str(port.number)) for port in ports):
+        elif any(endpoint.value in (port.name, port.number) for port in ports):
             return LinkState.HOLDS
     return state
 

@@ -13,6 +13,7 @@ from typing import Final
 
 from kschedx.base.record import replace
 from kschedx.changes.deploy.target import SAME
+from kschedx.changes.detection.links.addresses import removes_service_or_port
 from kschedx.changes.detection.links.change import ChangedObject, LinkedChange
 from kschedx.changes.detection.links.cluster import LinkedCluster
 from kschedx.changes.detection.links.link import Link, LinkKind, LinkState
@@ -23,6 +24,7 @@ from kschedx.model.api.core import Service
 from kschedx.model.api.network_policies import NetworkPolicy
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.cluster.workloads.ownership import wants_pods
+from kschedx.model.snapshot.admission.pod_links import pod_links_of
 from kschedx.model.snapshot.kinds import LINK_END_BY_NAME
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.apiserver.write import Deleted, Refused
@@ -67,6 +69,17 @@ def kinds_to_list(result: ChangeResult) -> Iterator[NeededKind]:
         if name in LINK_END_BY_NAME and cluster.coverage.is_unasked(name):
             parts = _readable_parts(need, cluster)
             yield from (part for part in parts if not _was_read(part, cluster))
+
+
+def config_maps_to_read(result: ChangeResult) -> Iterator[ObjectName]:
+    """Yield the ConfigMaps that give variables to pods beside a Service which loses a port."""
+    change = LinkedChange.of(result)
+    touched = filter(removes_service_or_port, change.changed.values())
+    for namespace in sorted({changed.name.namespace for changed in touched}):
+        for source in change.before.pod_sources(namespace):
+            links = pod_links_of(source.item, result.before) if source.pods else None
+            for each in links.variable_sources if links else ():
+                yield ObjectName("ConfigMap", namespace, each.config_map)
 
 
 def _readable_parts(need: NeededKind, cluster: Snapshot) -> list[NeededKind]:

@@ -14,6 +14,7 @@ from kschedx.model.api.core import Service
 from kschedx.model.api.meta import Object
 from kschedx.model.api.pod_links import ServiceAddress
 from kschedx.model.cluster.wording.references import ObjectName
+from kschedx.model.snapshot.admission.config_addresses import all_addresses
 from kschedx.model.snapshot.admission.pod_links import pod_links_of
 from kschedx.model.snapshot.field_path import FieldPath, Where
 from kschedx.model.snapshot.kinds import POD_OWNERS
@@ -43,14 +44,19 @@ class UsedAddress(NamedTuple):
 
     def _place(self, owner: str) -> str:
         address = self.address
+        source = f" from ConfigMap {address.config_map}" if address.config_map else ""
         if address.variable:
-            return f"{owner}variable {address.variable}"
+            return f"{owner}variable {address.variable}{source}"
         texts = {"env": "a variable", "args": "an argument", "command": "the command"}
-        return f"{texts[address.field]} of {owner}container {address.container}"
+        return f"{texts[address.field]} of {owner}container {address.container}{source}"
 
     @property
     def end(self) -> LinkEnd:
         address = self.address
+        if address.key:
+            config_map = ObjectName("ConfigMap", self.client.name.namespace, address.config_map)
+            in_data = SuspectField(("data", address.key), object=config_map, hides_value=True)
+            return LinkEnd(config_map, in_data, address.port or None)
         init_names = (container.name for container in self.client.spec.init_containers)
         containers = "initContainers" if address.container in init_names else "containers"
         path: FieldPath = containers, Where(("name",), address.container), address.field
@@ -76,7 +82,7 @@ def addresses_of(client: PodSource, cluster: LinkedCluster) -> Iterator[UsedAddr
     if client.is_switched_off or client.index:
         return
     links = pod_links_of(client.item, cluster.running)
-    for address in links.addresses if links else ():
+    for address in all_addresses(links, client.name.namespace, cluster.snapshot) if links else ():
         namespace = address.namespace or client.name.namespace
         service = cluster.get(Service, namespace, address.service)
         # Only a headless Service has names for its pods.
@@ -88,7 +94,11 @@ def addresses_of(client: PodSource, cluster: LinkedCluster) -> Iterator[UsedAddr
 
 def _client_namespaces(cluster: LinkedCluster, namespaces: Collection[str]) -> set[str]:
     """Return the other namespaces in which a workload names a Service in one of these."""
-    found: set[str] = set()
+    found = {
+        namespace
+        for (namespace, _), by_key in cluster.snapshot.config_addresses.items()
+        if any(each.namespace in namespaces for addresses in by_key.values() for each in addresses)
+    }
     for kind in POD_OWNERS:
         for item in cluster.snapshot.all(kind).values():
             is_listed = item.namespace in found or item.namespace in namespaces

@@ -17,6 +17,7 @@ from kschedx.model.api.pod import Container, PodSpec, ResourceRequirements
 from kschedx.model.api.workloads.rollable import as_rollable
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.workloads.ownership import pods_of
+from kschedx.model.snapshot.admission.config_addresses import addresses_by_key
 from kschedx.model.snapshot.admission.pod_links import pod_links_of
 from kschedx.model.snapshot.admission.unread_fields import service_account_of
 from kschedx.model.snapshot.kinds import LINK_END_BY_NAME
@@ -52,6 +53,8 @@ def _may_touch_link(write: Write, cluster: Snapshot) -> bool:
         return True
     if write.name.kind in LINK_END_BY_NAME:
         return not _is_same_link_end(write, cluster)
+    if write.name.kind == "ConfigMap" and not write.is_unchanged:
+        return bool(addresses_by_key(write.after.document))
     old = write.before.typed_object
     new = write.after.typed_object
     if new is None or isinstance(new, Node):

@@ -126,14 +126,14 @@ class RequiredObjects(Record, dict=True):
         return wanted in requirements_met_by_running(self.stored, before)
 
     def assumed_objects(self) -> Iterator[RequiredObject]:
-        """Yield the required objects that are taken to exist only because pods have needed them."""
+        """Yield the objects and keys that are taken to exist only because pods needed them."""
         cluster = self.cluster
         for wanted in requirements_of(self.source, cluster) or ():
             target = wanted.without_key
             address = (target.kind, self.source.namespace, target.name)
             is_known = target == _ROOT_CA.without_key or address in cluster.config_data_keys
             if not (is_known or wanted.may_be_needless) and self._is_in_use(target):
-                yield target
+                yield wanted
 
     def _compare_keys(self, target: RequiredObject) -> KeyMismatch | None:
         """Compare the keys that the ConfigMap or Secret `target` has with those that the pods need.

@@ -67,15 +67,20 @@ def addresses_in(container: Value) -> Iterator[ServiceAddress]:
     name = str(container.get("name"))
     values = _variable_values(container)
     for variable, value in values.items():
-        if not _NOT_FOR_CONNECTIONS.search(variable):
+        if is_for_connections(variable):
             for address in addresses_in_text(value):
                 yield replace(address, container=name, variable=variable)
     for field in ("command", "args"):
         for argument in arguments_in(container, field):
             option = argument.partition("=")[0] if argument.startswith("-") else ""
-            if not _NOT_FOR_CONNECTIONS.search(option):
+            if is_for_connections(option):
                 for address in addresses_in_text(_expanded(argument, values)):
                     yield replace(address, container=name, field=field)
+
+
+def is_for_connections(name: str) -> bool:
+    """Return False if a variable or an option of this name only lists hosts, as NO_PROXY does."""
+    return not _NOT_FOR_CONNECTIONS.search(name)
 
 
 def arguments_in(container: Value, field: str) -> list[str]:

@@ -34,6 +34,20 @@ def may_get_more_keys(manifest: Any) -> bool:
     return any(word in key for key in metadata_keys for word in _WORDS_OF_FILLING_CONTROLLERS)
 
 
+def keys_of_made_secret(maker: Any) -> list[str] | None:
+    """Return the keys of the Secret that a SealedSecret makes; None if they are not known.
+
+    Upstream: bitnami-labs/sealed-secrets, README, "Patching existing secrets".
+    """
+    sealed = value_at(maker, "spec.encryptedData")
+    if text_at(maker, "kind") != "SealedSecret" or not (sealed and isinstance(sealed, dict)):
+        return None
+    metadata = (value_at(maker, path) for path in ("metadata", "spec.template.metadata"))
+    if any(text_at(each, ("annotations", "sealedsecrets.bitnami.com/patch")) for each in metadata):
+        return None
+    return [*map(str, sealed), *data_keys_in(value_at(maker, "spec.template"))]
+
+
 def exported_keys(manifest: Any, neighbors: Iterable[Any]) -> tuple[str, ...]:
     """Return the keys that the FieldExports among `neighbors` write into a ConfigMap or Secret.
 

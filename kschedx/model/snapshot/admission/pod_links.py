@@ -15,6 +15,7 @@ from kschedx.model.api.meta import Object, with_facts
 from kschedx.model.api.pod_links import PodLinks
 from kschedx.model.api.schema import Value
 from kschedx.model.snapshot.admission.addresses import MAX_PORT, addresses_in, arguments_in
+from kschedx.model.snapshot.admission.config_addresses import variable_sources_in
 from kschedx.model.snapshot.admission.field_owners import LAST_APPLIED
 from kschedx.model.snapshot.admission.pod_security import template_in
 from kschedx.model.snapshot.admission.requirements import containers_in_spec, mounts_in
@@ -60,6 +61,7 @@ def pod_links_in(item: Object, whole: Any) -> PodLinks | None:
     return PodLinks(
         mounted_volumes=tuple(mounted),
         addresses=tuple(dict.fromkeys(addresses)),
+        variable_sources=tuple(each for c in containers for each in variable_sources_in(c)),
         numbers=tuple(sorted(number for number in numbers if 0 < number <= MAX_PORT)),
         has_unread_settings=_has_unread_settings(spec, mounted),
     )
@@ -122,6 +124,7 @@ def with_edited_pod_links[T: Object](item: T, part: Any) -> T:
         mounted_volumes=tuple(sorted({*saved.mounted_volumes, *edited.mounted_volumes})),
         addresses=tuple(dict.fromkeys(addresses)),
         numbers=tuple(sorted({*saved.numbers, *edited.numbers})),
+        variable_sources=edited.variable_sources,
         searched_ports=saved.searched_ports,
         has_unread_settings=saved.has_unread_settings or edited.has_unread_settings,
     )

@@ -12,7 +12,7 @@ Differences: a volume that no container mounts is left out, because a kubelet sk
 from collections.abc import Collection, Iterator
 from typing import Any, Final
 
-from kschedx.base.nested_values import items_at, value_at
+from kschedx.base.nested_values import items_at, mapping_or_empty, value_at
 from kschedx.model.api.core import ServiceAccount
 from kschedx.model.api.meta import Object
 from kschedx.model.api.saved_facts import RequiredObject
@@ -41,8 +41,18 @@ _ENV_REFERENCE_PATHS: Final = {"env": "valueFrom.{}KeyRef", "envFrom": "{}Ref"}
 
 def data_keys_in(document: Any) -> list[str]:
     """Return the keys of a ConfigMap or a Secret."""
-    sections = (value_at(document, name) for name in DATA_FIELDS)
-    return [str(key) for data in sections if isinstance(data, dict) for key in data]
+    return list(filled_by_key(document))
+
+
+def filled_by_key(document: Any) -> dict[str, bool]:
+    """Return whether each key of a ConfigMap or a Secret has any content."""
+    sections = (mapping_or_empty(value_at(document, name)) for name in DATA_FIELDS)
+    return {str(key): value not in ("", None) for data in sections for key, value in data.items()}
+
+
+def has_content(document: Any) -> bool:
+    """Return whether a ConfigMap or a Secret has any value that is not empty."""
+    return any(filled_by_key(document).values())
 
 
 def binary_keys_in(document: Any) -> frozenset[str]:

@@ -13,6 +13,7 @@ from kschedx.model.api.pod import PodSpec
 from kschedx.model.api.pod_links import PodLinks, ServiceAddress
 from kschedx.model.api.workloads.revision import ControllerRevision, Revision
 from kschedx.model.api.workloads.workload import PodOwner
+from kschedx.model.snapshot.admission.config_addresses import all_addresses
 from kschedx.model.snapshot.admission.pod_links import pod_links_of
 from kschedx.model.snapshot.admission.start_settings import start_settings_of
 from kschedx.model.snapshot.kinds import POD_OWNERS
@@ -92,11 +93,11 @@ def _with_only(links: PodLinks, ports: set[int]) -> PodLinks:
 
 def _with_only_addresses_of_services(links: PodLinks, item: Object, source: Snapshot) -> PodLinks:
     addresses = (
-        replace(address, variable="")
-        for address in links.addresses
+        replace(address, variable="", key="")
+        for address in all_addresses(links, item.namespace, source)
         if _is_surely_address(address, item.namespace, source)
     )
-    return replace(links, addresses=tuple(dict.fromkeys(addresses)))
+    return replace(links, addresses=tuple(dict.fromkeys(addresses)), variable_sources=())
 
 
 def _is_surely_address(address: ServiceAddress, namespace: str, snapshot: Snapshot) -> bool:
@@ -118,6 +119,7 @@ def with_other_names(links: PodLinks, rename: Callable[[str], str]) -> PodLinks:
             service=rename(address.service),
             namespace=rename(address.namespace),
             container=rename(address.container),
+            config_map=rename(address.config_map),
         )
         for address in links.addresses
     )

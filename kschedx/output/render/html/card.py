@@ -11,6 +11,8 @@ from typing import Final
 
 from kschedx.advice.fix import Fix
 from kschedx.advice.fixes import Fixes
+from kschedx.changes.verdicts.change_list import HEADINGS as CHANGE_HEADINGS
+from kschedx.changes.verdicts.change_list import ChangeTable
 from kschedx.output.render.html.markup import Markup, concatenate, paragraph, tag
 from kschedx.output.reports.cards.card import Card, CardEntry, NextQuestion, TimelineEvent, WhatToDo
 from kschedx.output.reports.victim_table import VICTIM_HEADINGS, VictimLine, VictimTable
@@ -45,6 +47,7 @@ def render_card(card: Card, *, level: int = 1, excerpt: str = "", source: str = 
         "" if card.entries_heading else entries,
         _timeline(card.timeline),
         paragraph(card.outlook),
+        _changes(card.change_table),
         _with_heading("Also reported", also_reported, level + 1) if card.also_reported else "",
         render_what_to_do(card.what_to_do, level=level + 1) if card.what_to_do else "",
         _with_heading(card.entries_heading, entries, level + 1) if card.entries_heading else "",
@@ -119,6 +122,22 @@ def _table(table: EffectTable) -> Markup:
     rows = [_table_row(line, *line.cells, line.note) for line in table.lines]
     # `hidden_line_summaries` sum up the workloads that only the details list.
     content = _summed_up_table((*HEADINGS, "why"), rows, " ".join(table.hidden_line_summaries))
+    return tag("div", content, class_=_classes("effects wide", is_detail=table.is_detail))
+
+
+def _changes(table: ChangeTable) -> Markup:
+    """Render the table of the objects that a change alters."""
+    if not table.lines:
+        return Markup()
+    rows = [
+        tag(
+            "tr",
+            *(tag("td", text) for text in line.cells(details=True)),
+            class_=_classes(is_detail=line.is_detail),
+        )
+        for line in table.lines
+    ]
+    content = _summed_up_table(CHANGE_HEADINGS, rows, table.hidden_line_summary)
     return tag("div", content, class_=_classes("effects wide", is_detail=table.is_detail))
 
 

@@ -11,6 +11,7 @@ from kschedx.base.record import replace
 from kschedx.base.words import join_few_names
 from kschedx.output.render.statements.statement import (
     BriefStatement,
+    change_statements,
     statement_for_fix,
     text_statements,
     visible_rows,
@@ -24,6 +25,7 @@ def check_statements(report: CheckReport) -> Iterator[BriefStatement]:
     """Yield the problems, the most severe first, and then the notes."""
     for index, problem in enumerate(report.problems):
         yield _problem_statement(problem, f"/problems/{index}")
+    yield from change_statements(report.changes)
     yield from text_statements("note", (*report.omission_notes, *report.notes), "/notes")
 
 

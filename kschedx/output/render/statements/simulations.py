@@ -16,6 +16,7 @@ from kschedx.changes.verdicts.assessment import Assessment
 from kschedx.output.render.statements.statement import (
     BriefStatement,
     as_fallback,
+    change_statements,
     detail_statements,
     effect_statements,
     fix_statements,
@@ -91,6 +92,7 @@ def what_if_statements(report: WhatIfReport) -> Iterator[BriefStatement]:
         card = replace(card, what_to_do=replace(card.what_to_do, fixes=fixes))
     yield from _risk_statements(report.assessment)
     yield from _card_statements(card, WhatIfOutcome.of(report.outcome), report.effects, "/rows")
+    yield from change_statements(report.assessment.changes)
     yield from detail_statements(what_if_details(report))
 
 

@@ -11,6 +11,7 @@ from typing import Final
 
 from kschedx.advice.fix import Fix
 from kschedx.base.record import Record, replace
+from kschedx.changes.verdicts.change_list import ChangeTable, ObjectChange
 from kschedx.model.cluster.wording.statements import Origin, StatementKind
 from kschedx.output.reports.cards.card import (
     Block,
@@ -146,6 +147,16 @@ def _lines_of(blocks: Iterable[Block]) -> Iterator[Line]:
             yield from _lines_of(block.blocks)
         elif isinstance(block, Paragraphs | Bullets):
             yield from block.items
+
+
+def change_statements(changes: Sequence[ObjectChange]) -> Iterator[BriefStatement]:
+    """Yield the lines that a card has on the objects that a change alters."""
+    table = ChangeTable.of(changes)
+    proof = "/assessment/changes"
+    for change in (line.change for line in table.lines if not line.is_detail):
+        yield BriefStatement("changes", change.message, f"{proof}/{changes.index(change)}")
+    if table.hidden_line_summary:
+        yield BriefStatement("changes", table.hidden_line_summary, proof)
 
 
 def text_statements(code: str, texts: Iterable[str], proof: str) -> Iterator[BriefStatement]:

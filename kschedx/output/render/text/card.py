@@ -20,6 +20,7 @@ from kschedx.model.cluster.wording.command_line import (
     CommandLine,
 )
 from kschedx.model.cluster.wording.printed_commands import source_options, with_source_options
+from kschedx.output.render.text.changes import write_changes
 from kschedx.output.render.text.page import PIPE_WIDTH, Page, Style, wrap
 from kschedx.output.reports.cards.card import Card, CardEntry, NextQuestion, TimelineEvent, WhatToDo
 from kschedx.output.reports.settled import Settled
@@ -83,6 +84,8 @@ def shorten_to_one_screen(card: Card, style: Style) -> Card:
     to_do = card.what_to_do
     if to_do is None or to_do.fixes.shows_all:  # --all-fixes asks for every fix in full
         return card
+    if to_do.fixes.items and _height(card, style) > _SCREEN_LINES:  # the fixes matter more
+        card = replace(card, change_table=card.change_table.with_fewer_lines())
     # Shorten the fixes one by one, beginning with the last. The first is always shown in full.
     fix_count = len(list(to_do.shown_fixes(details=False)))
     for full_fix_count in range(fix_count - 1, 0, -1):
@@ -128,6 +131,7 @@ def write_below_verdict(page: Page, card: Card) -> None:
     if card.outlook:
         page.blank_line()
         page.write_prose(card.outlook)
+    write_changes(page, card.change_table)
     if card.also_reported:
         page.heading("Also reported")
     for text in card.also_reported:

@@ -23,6 +23,7 @@ from kschedx.output.render.text.card import (
     write_below_verdict,
     write_footer,
 )
+from kschedx.output.render.text.changes import write_changes
 from kschedx.output.render.text.details import write_section
 from kschedx.output.render.text.page import PIPE_WIDTH, Page, Style, wrap
 from kschedx.output.reports.cards.check import (
@@ -56,11 +57,14 @@ def render_check(report: CheckReport, style: Style, *, verbose: bool = False) ->
     shows_everything = verbose or style.details
     if not report.findings and not shows_everything:
         _write_clean_pass(page, report, card.tone)
+        write_changes(page, card.change_table)
         return page.text()
     if report.is_audit and not style.details:
         _write_audit(page, report.problems)
     else:
         _write_problems(page, report.problems)
+    write_changes(page, card.change_table)
+    page.blank_line()
     notes = notes_section(report, shows_everything=shows_everything)
     for section in card.with_details(check_details(report) if style.details else [notes]).details:
         write_section(page, section)

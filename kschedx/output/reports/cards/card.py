@@ -16,6 +16,7 @@ from kschedx.advice.fix import Fix
 from kschedx.advice.fixes import Fixes
 from kschedx.base.record import Record, replace
 from kschedx.base.words import Paragraph, as_sentence, format_count, inflect, join_all
+from kschedx.changes.verdicts.change_list import ChangeTable
 from kschedx.model.cluster.clock import Seconds
 from kschedx.model.cluster.wording.statements import Origin
 from kschedx.output.reports.victim_table import VictimTable
@@ -149,6 +150,8 @@ class Card(Record, kw_only=True):
     rows: tuple[Row, ...] = ()
     effect_table: EffectTable = EffectTable()
     """The table of what a change does to the Ready pods of each workload."""
+    change_table: ChangeTable = ChangeTable()
+    """The table of the objects that a change alters."""
     entries: tuple[CardEntry, ...] = ()
     omitted_entries_text: str = ""
     """Words such as "and 3 more reasons", if `entries` leaves some out."""

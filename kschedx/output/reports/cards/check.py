@@ -11,6 +11,7 @@ from typing import Final
 from kschedx.advice.fixes import Fixes
 from kschedx.base.words import as_sentence, join_few_names
 from kschedx.changes.verdicts.assumption import assumption_rows, summary_rows
+from kschedx.changes.verdicts.change_list import ChangeTable
 from kschedx.changes.verdicts.evidence_rows import evidence_rows
 from kschedx.changes.verdicts.risk import Verdict
 from kschedx.findings.findings import Severity
@@ -47,6 +48,7 @@ def check_card(report: CheckReport) -> Card:
     return Card(
         verdict=report.message,
         tone=Tone.WRONG if report.failed else tone,
+        change_table=ChangeTable.of(report.changes),
         outlook=" ".join(map(as_sentence, report.omission_notes)),
         footer_sentences=(f"Simulated with {report.scheduler_name}.",),
     )

@@ -9,6 +9,7 @@ from collections.abc import Iterator
 
 from kschedx.advice.fixes import Fixes
 from kschedx.base.record import replace
+from kschedx.changes.verdicts.change_list import ChangeTable
 from kschedx.output.reports.cards.card import Card, Section, WhatToDo, bullets, section
 from kschedx.output.reports.cards.drain import drain_card, drain_course
 from kschedx.output.reports.cards.fragile import fragile_entries
@@ -25,6 +26,7 @@ def what_if_card(report: WhatIfReport, *, details: bool = False) -> Card:
         tone=tone_of(report.assessment),
         rows=report.rows,
         effect_table=report.assessment.effect_table(report.effects),
+        change_table=ChangeTable.of(report.assessment.changes),
         outlook=report.outlook,
         what_to_do=WhatToDo(
             Fixes(report.fixes, rejected=report.rejected_fixes), report.heading, is_fix_needed=False

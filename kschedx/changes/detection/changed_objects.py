@@ -1,0 +1,117 @@
+"""Lists the objects that a change creates, alters or deletes, so that nobody needs a diff for that.
+
+The users of an object come from the same search as the risks. The list itself asks for nothing.
+"""
+
+from collections import Counter
+from collections.abc import Callable, Iterator, Sequence
+from functools import cache
+from typing import TYPE_CHECKING, Final
+
+from kschedx.base.words import inflect, join_all
+from kschedx.changes.deploy.accounting import without_api_group
+from kschedx.changes.detection.assumptions import field_name
+from kschedx.changes.detection.net_changes import NetChange, net_changes
+from kschedx.changes.detection.result import ChangeResult
+from kschedx.changes.verdicts.change_list import ChangeAction, ObjectChange
+from kschedx.model.snapshot.admission.requirements import CONFIG_KINDS, DATA_FIELDS
+from kschedx.replay.apiserver.merging.differences import FieldChange
+
+if TYPE_CHECKING:
+    from kschedx.changes.detection.users.results import Losses
+    from kschedx.changes.detection.users.search import Use
+
+_NO_USER: Final = "no object that was read"
+
+
+def changed_objects(result: ChangeResult) -> tuple[ObjectChange, ...]:
+    """Return an entry for each object that differs in the end, or may."""
+    if not result.knows_earlier_state:
+        return ()
+    changes = net_changes(result)
+
+    @cache
+    def losses() -> Losses:
+        from kschedx.changes.detection.users.results import Losses  # a workload has no users
+
+        return Losses(result, changes)
+
+    return tuple(entry for change in changes.values() for entry in _entry_for(change, losses))
+
+
+def _entry_for(change: NetChange, losses: Callable[[], Losses]) -> Iterator[ObjectChange]:
+    action = _action_of(change)
+    fields = _changed_fields(change) if action is ChangeAction.UPDATED else ()
+    if action is None or (action is ChangeAction.UPDATED and not fields):
+        return
+    named = change.requested_object
+    is_typed_by_hand = not any(
+        write.requested_object is None or write.requested_object.manifest for write in change.writes
+    )
+    entry = ObjectChange(
+        action, without_api_group(change.name), fields, is_obvious=is_typed_by_hand
+    )
+    if not (change.may_be_named and named.name):
+        yield entry
+        return
+    search = losses().search if named.kind.is_custom or _shows_users(entry) else None
+    target = search.objects.identity_in(change) if search else None
+    uses = search.uses_of(target) if search and target and _shows_users(entry) else []
+    used_by = _describe_uses(uses, change, losses()) if uses else _NO_USER * change.is_deleted
+    users = tuple(dict.fromkeys(use.user.shown_name for use in uses))
+    name = target.shown_name if target else entry.object
+    yield ObjectChange(action, name, fields, users, used_by, is_typed_by_hand and not used_by)
+
+
+def _shows_users(entry: ObjectChange) -> bool:
+    is_altered = entry.action in (ChangeAction.DELETED, ChangeAction.UPDATED)
+    return is_altered and not entry.changes_only_metadata
+
+
+def _action_of(change: NetChange) -> ChangeAction | None:
+    """Return None if the object is the same in the end, or is there only for a time."""
+    if change.is_deleted:
+        return None if change.before.is_absent or change.is_hook else ChangeAction.DELETED
+    if change.is_unchanged:
+        return None
+    if change.before.is_absent:
+        return ChangeAction.CREATED
+    is_edit = change.requested_object.manifest is None
+    return ChangeAction.UPDATED if is_edit or change.before.document else ChangeAction.WRITTEN
+
+
+def _changed_fields(change: NetChange) -> tuple[str, ...]:
+    names = dict.fromkeys(_name_of_field(each, change) for each in change.field_changes)
+    return tuple(sorted(names, key=lambda name: name in ("labels", "annotations")))
+
+
+def _name_of_field(field: FieldChange, change: NetChange) -> str:
+    path = field.path
+    if change.name.kind in CONFIG_KINDS and path[0] in DATA_FIELDS:
+        return ".".join(("data", *path[1:2]))
+    if path[:3] == ("spec", "template", "metadata"):
+        return f"pod {field_name(field)}"
+    return field_name(field)
+
+
+def _describe_uses(uses: Sequence[Use], change: NetChange, losses: Losses) -> str:
+    """Return words such as "3 Ingresses", or "Deployment shop/web, as files"."""
+    users = list(dict.fromkeys(use.user for use in uses))
+    counts = Counter(user.kind for user in users)
+    words = join_all(
+        [f"{count} {inflect(count, kind, _plural(kind))}" for kind, count in counts.items()]
+    )
+    words = str(users[0]) if len(users) == 1 else words
+    as_variables = [use for use in uses if {"env", "envFrom"} & set(use.reference.path)]
+    as_variables = [use for use in as_variables if use.pods and not use.reference.is_setting]
+    if change.is_deleted or not as_variables:
+        return words
+    if all(use.user.shown_name in losses.restarted for use in as_variables):
+        return words
+    return f"{words}, as variables: read at the next start"
+
+
+def _plural(kind: str) -> str:
+    if kind.endswith("y") and not kind.endswith("ay"):
+        return f"{kind[:-1]}ies"
+    return f"{kind}es" if kind.endswith("s") else f"{kind}s"

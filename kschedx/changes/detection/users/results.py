@@ -1,0 +1,137 @@
+"""Runs the search for the users of all that a change takes away."""
+
+from collections.abc import Collection, Iterator, Mapping
+from functools import cached_property
+
+from kschedx.base.nested_values import text_at
+from kschedx.base.record import replace
+from kschedx.changes.deploy.delete_objects import DeleteObjects
+from kschedx.changes.deploy.target import SAME
+from kschedx.changes.detection.links.change import LinkedChange
+from kschedx.changes.detection.net_changes import NetChange, with_known_start
+from kschedx.changes.detection.result import ChangeResult
+from kschedx.changes.detection.users.bounds import kinds_to_list, unseen_users
+from kschedx.changes.detection.users.definitions import defined_kind, lost_objects
+from kschedx.changes.detection.users.grants import refused_references, touches_grants
+from kschedx.changes.detection.users.needs import Need, needs_of
+from kschedx.changes.detection.users.new_names import missing_target, new_names_in
+from kschedx.changes.detection.users.objects import ObjectsAfter
+from kschedx.changes.detection.users.rights import LostRights, takes_rights
+from kschedx.changes.detection.users.search import UserSearch
+from kschedx.changes.detection.users.taken import Part, Taken, taken_by
+from kschedx.changes.verdicts.doubt_subject import Uncertainty
+from kschedx.changes.verdicts.origin import RiskOrigin
+from kschedx.changes.verdicts.risk import Doubt, DoubtCode
+from kschedx.model.api.object_references import GATEWAY_API, group_of
+from kschedx.model.cluster.wording.references import ObjectName
+from kschedx.model.ecosystem.custom_resources import INSTALLS_DEFINITIONS
+from kschedx.model.snapshot.definition_files import DEFINITION
+from kschedx.model.snapshot.listed_objects import INGRESS_CLASS, searched_custom_kinds
+from kschedx.model.snapshot.served_api import ServedKind
+
+
+class Losses:
+    """What one change takes away, and who needs it."""
+
+    def __init__(self, result: ChangeResult, changes: Mapping[ObjectName, NetChange]) -> None:
+        self._result = result
+        self._changes = changes
+        cluster = result.before
+        altered = list(with_known_start(changes.values()))
+        written = result.world.snapshot.written_config
+        self._taken = [each for c in altered for each in taken_by(c, written(*c.name.as_tuple))]
+        self._of_rights = list(filter(takes_rights, altered))
+        self._written = [
+            each
+            for each in changes.values()
+            if not (each.is_deleted or each.is_hook or each.has_pods or each.is_unchanged)
+            if result.knows_earlier_state
+        ]
+        deleted = (each for each in altered if each.is_deleted)
+        self._of_grants = list(filter(touches_grants, (*self._written, *deleted)))
+        objects = ObjectsAfter(cluster, changes, self._kinds_to_list())
+        self._linked = LinkedChange.of(result)
+        self.search = UserSearch(objects, self._linked.after)
+
+    @cached_property
+    def restarted(self) -> Collection[ObjectName]:
+        """The workloads that get new pods in this change."""
+        written = (write.name for write in self._result.writes if write.starts_rollout)
+        targets = self._result.targets
+        return {*written, *(each.shown_name for each in targets if each.difference != SAME)}
+
+    def _kinds_to_list(self) -> list[ServedKind]:
+        cluster = self._result.before
+        losing = [*(taken.change for taken in self._taken), *self._of_rights]
+        definitions = [each for each in losing if each.name.kind == DEFINITION]
+        kinds = kinds_to_list((each for each in losing if each not in definitions), cluster)
+        kinds += (defined_kind(each, cluster) for each in definitions if each.is_deleted)
+        if self._of_grants:
+            kinds += (each for each in searched_custom_kinds(cluster) if each.group == GATEWAY_API)
+        if self._written and not cluster.api.is_live:  # the lists of a file cost no request
+            kinds += (INGRESS_CLASS, *searched_custom_kinds(cluster))
+        return list(dict.fromkeys(kinds))
+
+    def results(self) -> Iterator[Need | Doubt]:
+        """Yield the needs that are no longer met, and the doubts about what could not be seen."""
+        for taken in self._taken:
+            yield from self._results_for(taken)
+        rights = LostRights(self.search)
+        for change in self._of_rights:
+            if not self._goes_with_app(change) and (clause := rights.describe(change)):
+                yield self._doubt(change, DoubtCode.RIGHTS, clause)
+        if self._of_grants:
+            yield from refused_references(self.search.objects, self._of_grants)
+        for change in self._written:
+            for new in new_names_in(change, self.search.objects.identity_in(change)):
+                may_be_made = self._linked.may_make_services_in(change.name.namespace)
+                if found := missing_target(new, self.search, may_be_made=may_be_made):
+                    yield found
+
+    def _results_for(self, taken: Taken) -> Iterator[Need | Doubt]:
+        change = taken.change
+        if change.name.kind == DEFINITION:
+            if change.is_deleted:
+                yield from map(self._unless_handed_over, lost_objects(change, self.search.objects))
+            return
+        if needs := list(needs_of(taken, self.search)):
+            yield from map(self._unless_handed_over, needs) if change.is_deleted else needs
+        elif taken.part is Part.OBJECT:
+            for code, clause in unseen_users(change, self.search):
+                if not (code is DoubtCode.TRAFFIC and self._goes_with_app(change)):
+                    yield self._doubt(change, code, clause)
+                    return
+
+    def _unless_handed_over(self, found: Need | Doubt) -> Need | Doubt:
+        """Turn a need into a doubt if an unrendered chart may take the object over."""
+        if isinstance(found, Doubt) or (deployer := self._changed_deployer()) is None:
+            return found
+        origin = replace(
+            found.origin, headline=f"unless {deployer} makes it, {found.origin.headline}"
+        )
+        return Doubt.of(origin, DoubtCode.REFERENCE, is_about_outcome=False)
+
+    def _changed_deployer(self) -> str | None:
+        for change in self._written:
+            document = change.after.document
+            if (group_of(document), text_at(document, "kind")) in INSTALLS_DEFINITIONS:
+                return str(self.search.objects.identity_in(change))
+        return None
+
+    def _goes_with_app(self, change: NetChange) -> bool:
+        """Return whether a command deletes an object with workloads, and so on purpose."""
+        ends = (command.end for command in self._result.commands)
+        return any(
+            isinstance(end.command, DeleteObjects) and end.command.removes_app
+            for end in ends
+            if change.name in end.request.deleted_untracked_names
+        )
+
+    def _doubt(self, change: NetChange, code: DoubtCode, clause: str) -> Doubt:
+        target = self.search.objects.identity_in(change)
+        what = str(target) if target.name else f"{target.kind} objects"
+        action = f"deletes {what}" if change.is_deleted else f"takes rights from {what}"
+        origin = RiskOrigin(target.shown_name, f"the change {action}, and {clause}", about="effect")
+        subject = Uncertainty.EFFECT_OF_DELETION.of(code)
+        doubt = Doubt("", subject, is_about_outcome=False, code=code, objects=(change.name,))
+        return doubt.with_origin(origin)
