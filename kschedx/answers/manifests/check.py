@@ -45,7 +45,6 @@ from kschedx.changes.detection.dry_runs import dry_run_notes
 from kschedx.changes.detection.manifests import result_of_writes
 from kschedx.changes.detection.new_pods.additions import assumed_additions, notes_on_additions
 from kschedx.changes.detection.result import AssessmentOptions
-from kschedx.changes.detection.service_doubts import ABOUT_TRAFFIC
 from kschedx.changes.verdicts.risk import ChangeOutcome, RiskTopic, Verdict
 from kschedx.findings.assumed_cluster import (
     describe_assumed_cluster,
@@ -278,14 +277,7 @@ def _collect_findings(
         merged = merge_removal_cases(findings, if_removed, removals)
         new, in_base = compare_with_base(merged, change, plan, find_in)
         new = list(with_warnings_of_one_case(new, findings, if_removed, removals))
-    new = _without_repeated_traffic(new)
     return [*_without_repeated_failures(new), *about_input], in_base, applied
-
-
-def _without_repeated_traffic(findings: Sequence[Finding]) -> list[Finding]:
-    """Leave out that a deleted Service's traffic is not simulated, if another note says more."""
-    with_more = {finding.object for finding in findings if finding.about == ABOUT_TRAFFIC}
-    return [each for each in findings if not (each.object in with_more and each.is_about_deletion)]
 
 
 def _rolls_out(target: Target) -> bool:

@@ -100,7 +100,6 @@ class DeleteObjects(ChangingCommand, kw_only=True):
             raise RefusedError(
                 f"no {missing}", code="no-such-object", subject=Objection.NOT_FOUND.of(missing)
             )
-        request.deleted_untracked_names.append(ObjectName(kind_name, namespace, name))
         link_ends = self._find_link_ends(named, server)
         request.link_ends.update(dict.fromkeys(map(ObjectName.of, link_ends)))
         in_namespace = self._with_namespace(named, server)
@@ -120,7 +119,6 @@ class DeleteObjects(ChangingCommand, kw_only=True):
                 written = server.snapshot.written_configs
                 deleted.extend(other for other in written if other[:2] == (kind_name, namespace))
             request.written_configs.update(dict.fromkeys(deleted, ConfigContents(exists=False)))
-            request.config_deletions.append(deletion)
         elif role is KindRole.DEFINES_KIND:
             # A CustomResourceDefinition is named PLURAL.GROUP, which also names its kind.
             request.deleted_owners.append(DeletedOwner(named.name))

@@ -91,10 +91,6 @@ class Request(Record):
     """The accepted writes of objects that the simulation does not track."""
     untracked_deletions: list[Write] = field(default_factory=list)
     """The deletions of objects that the simulation does not track."""
-    config_deletions: list[Write] = field(default_factory=list)
-    """The deletions of untracked objects that pods refer to, such as ConfigMaps and Secrets."""
-    deleted_untracked_names: list[ObjectName] = field(default_factory=list)
-    """The names of all deleted untracked objects. An empty name stands for all of a kind."""
     link_ends: dict[ObjectName, Object | None] = field(default_factory=dict)
     """The new typed form of each changed object of `kinds.LINK_ENDS`; None if it is gone."""
     deferred_deletions: list[Pod] = field(default_factory=list)
@@ -152,7 +148,12 @@ class Request(Record):
     @property
     def sent_writes(self) -> list[Write]:
         """All that the server was asked to write or delete."""
-        return [*self.writes, *self.untracked_writes, *self.config_deletions, *self.refused_writes]
+        return [
+            *self.writes,
+            *self.untracked_writes,
+            *self.untracked_deletions,
+            *self.refused_writes,
+        ]
 
     def require_accepted(self, write: Write) -> Write:
         """Return `write` if the server has accepted it.

@@ -4,10 +4,11 @@ The users of an object come from the same search as the risks. The list itself a
 """
 
 from collections import Counter
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterator, Sequence
 from functools import cache
 from typing import TYPE_CHECKING, Final
 
+from kschedx.base.record import replace
 from kschedx.base.words import inflect, join_all
 from kschedx.changes.deploy.accounting import without_api_group
 from kschedx.changes.detection.assumptions import field_name
@@ -18,6 +19,7 @@ from kschedx.model.snapshot.admission.requirements import CONFIG_KINDS, DATA_FIE
 from kschedx.replay.apiserver.merging.differences import FieldChange
 
 if TYPE_CHECKING:
+    from kschedx.changes.detection.users.objects import Identity
     from kschedx.changes.detection.users.results import Losses
     from kschedx.changes.detection.users.search import Use
 
@@ -51,21 +53,25 @@ def _entry_for(change: NetChange, losses: Callable[[], Losses]) -> Iterator[Obje
     entry = ObjectChange(
         action, without_api_group(change.name), fields, is_obvious=is_typed_by_hand
     )
-    if not (change.may_be_named and named.name):
+    is_altered = action in (ChangeAction.DELETED, ChangeAction.UPDATED)
+    shows_users = is_altered and not entry.changes_only_metadata
+    if not (change.may_be_named and (shows_users or named.kind.is_custom)):
         yield entry
         return
-    search = losses().search if named.kind.is_custom or _shows_users(entry) else None
-    target = search.objects.identity_in(change) if search else None
-    uses = search.uses_of(target) if search and target and _shows_users(entry) else []
-    used_by = _describe_uses(uses, change, losses()) if uses else _NO_USER * change.is_deleted
-    users = tuple(dict.fromkeys(use.user.shown_name for use in uses))
-    name = target.shown_name if target else entry.object
-    yield ObjectChange(action, name, fields, users, used_by, is_typed_by_hand and not used_by)
-
-
-def _shows_users(entry: ObjectChange) -> bool:
-    is_altered = entry.action in (ChangeAction.DELETED, ChangeAction.UPDATED)
-    return is_altered and not entry.changes_only_metadata
+    search = losses().search
+    target = search.objects.identity_in(change)
+    entry = replace(entry, object=target.shown_name)
+    if shows_users:
+        uses = search.uses_of(target)
+        users = list(dict.fromkeys((*(use.user for use in uses), *losses().other_users_of(change))))
+        used_by = _describe_users(users) or (_NO_USER if change.is_deleted else "")
+        if not change.is_deleted and _keep_old_values(uses, losses().restarted):
+            used_by += ", as variables: read at the next start"
+        names = tuple(user.shown_name for user in users)
+        entry = replace(
+            entry, users=names, used_by=used_by, is_obvious=entry.is_obvious and not used_by
+        )
+    yield entry
 
 
 def _action_of(change: NetChange) -> ChangeAction | None:
@@ -94,21 +100,20 @@ def _name_of_field(field: FieldChange, change: NetChange) -> str:
     return field_name(field)
 
 
-def _describe_uses(uses: Sequence[Use], change: NetChange, losses: Losses) -> str:
-    """Return words such as "3 Ingresses", or "Deployment shop/web, as files"."""
-    users = list(dict.fromkeys(use.user for use in uses))
+def _describe_users(users: Sequence[Identity]) -> str:
+    """Return words such as "3 Ingresses", or the name of the only user."""
     counts = Counter(user.kind for user in users)
-    words = join_all(
-        [f"{count} {inflect(count, kind, _plural(kind))}" for kind, count in counts.items()]
+    words = [f"{count} {inflect(count, kind, _plural(kind))}" for kind, count in counts.items()]
+    return str(users[0]) if len(users) == 1 else join_all(words)
+
+
+def _keep_old_values(uses: Sequence[Use], restarted: Collection[ObjectName]) -> bool:
+    """Return whether running pods have an object's values as variables, and are not replaced."""
+    return any(
+        use.pods and use.user.shown_name not in restarted and not use.reference.is_setting
+        for use in uses
+        if "env" in use.reference.path or "envFrom" in use.reference.path
     )
-    words = str(users[0]) if len(users) == 1 else words
-    as_variables = [use for use in uses if {"env", "envFrom"} & set(use.reference.path)]
-    as_variables = [use for use in as_variables if use.pods and not use.reference.is_setting]
-    if change.is_deleted or not as_variables:
-        return words
-    if all(use.user.shown_name in losses.restarted for use in as_variables):
-        return words
-    return f"{words}, as variables: read at the next start"
 
 
 def _plural(kind: str) -> str:

@@ -438,10 +438,8 @@ def _needs_of_deletions(change: ChangeResult) -> Iterator[_Need]:
 
 def _deleted_operator_resources(change: ChangeResult) -> Iterator[ObjectName]:
     """Yield the deleted resources for which an operator or Volcano has made pods."""
-    names = [write.name for write in change.writes if isinstance(write, Deleted)]
-    for command in change.commands:
-        names += command.end.request.deleted_untracked_names
-    for name in names:
+    writes = *change.writes, *change.untracked_deletions
+    for name in (write.name for write in writes if isinstance(write, Deleted)):
         if name.kind in BY_NAME and role_of(BY_NAME[name.kind], name.name) is KindRole.DEFERRED:
             yield name
 

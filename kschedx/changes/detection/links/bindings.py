@@ -122,7 +122,7 @@ def explain_renamed_account(old: Link | None, new: Link, change: LinkedChange) -
         (path,) = in_pod("serviceAccountName").paths_in(user.name.kind)[:1]
         return BrokenLink(
             (Repair((FieldValue(user.name, tuple(map(str, path)), account.name),)),),
-            source=new.source,
+            source=LinkEnd(name),
             target=target,
             stayed_behind=target,
             clause=clause,

@@ -82,6 +82,8 @@ def _may_carry_traffic(change: NetChange, route: Identity, search: UserSearch) -
     """Return False if a route leads only to Services that are gone. No object shows its clients."""
     if (route.group, route.kind) == (GATEWAY_API, "Gateway"):
         return False  # its routes are its users
+    if isinstance(change.before.typed_object, Service):
+        return False  # `detectors/traffic.py` looks at its pods
     backends = [
         (each.namespace or route.namespace, each.name)
         for each in references_in(change.before.document)

@@ -41,7 +41,7 @@ def lost_objects(definition: NetChange, objects: ObjectsAfter) -> Iterator[Need 
         clause = f"{what} would be deleted with {'their' if lost[1:] else 'its'} definition"
         cause = f"the change deletes {name}" + (f", and so {names}" if lost[1:] else "")
         origin = RiskOrigin(name, clause, cause, about="objects", amount=len(lost))
-        yield Need(origin, is_data_loss=True)
+        yield Need(origin, is_data_loss=True, users=lost)
     elif objects.why_unlisted(kind):
         clause = f"the change deletes all {name.name or 'custom resources'} with their definition"
         origin = RiskOrigin(name, clause, "it is not known whether there are any", about="effect")

@@ -86,15 +86,16 @@ def refused_references(objects: ObjectsAfter, touching: list[NetChange]) -> Iter
         if is_allowed or name is None or was_allowed.get(crossing) is False:
             continue
         about = f"grant {user} {target}"
-        lack = f"no ReferenceGrant in namespace {target.namespace} allows that"
+        lack = f"no ReferenceGrant in namespace {target.namespace}"
+        users = [Identity(GATEWAY_API, *user.as_tuple)] if user not in written else []
         if crossing in was_allowed:
+            cause = f"{lack} would still allow that"
             yield Need(
-                RiskOrigin(
-                    name, f"{user} would lose {target}", f"after the change, {lack}", about=about
-                )
+                RiskOrigin(name, f"{user} would lose {target}", cause, about=about), users=users
             )
         elif not objects.why_unlisted(kind, target.namespace):
-            yield Need(RiskOrigin(name, f"{user} would not reach {target}", lack, about=about))
+            cause = f"{lack} allows that"
+            yield Need(RiskOrigin(name, f"{user} would not reach {target}", cause, about=about))
         elif not objects.cluster.is_invented:
             why = f"that takes a ReferenceGrant in namespace {target.namespace}, and none was read"
             origin = RiskOrigin(name, f"{user} may not reach {target}", why, about=about)

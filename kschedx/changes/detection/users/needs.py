@@ -27,6 +27,8 @@ class Need(NamedTuple):
     origin: RiskOrigin
     is_certain: bool = True
     is_data_loss: bool = False
+    users: Sequence[Identity] = ()
+    """Those who need it, if no field of theirs names the object that the change alters."""
 
 
 def describe_users(users: Iterable[Identity]) -> str:
@@ -145,5 +147,7 @@ def _needs_of_made_secret(taken: Taken, maker: Identity, search: UserSearch) -> 
         clause = f"{describe_users(users)} may lose {secret}"
         cause = f"the change deletes {maker}, which makes and renews it"
         yield Need(
-            RiskOrigin(taken.change.name, clause, cause, about="used secret"), is_certain=False
+            RiskOrigin(taken.change.name, clause, cause, about="used secret"),
+            is_certain=False,
+            users=users,
         )

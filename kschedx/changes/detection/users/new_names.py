@@ -82,7 +82,7 @@ def missing_target(new: NewName, search: UserSearch, *, may_be_made: bool) -> Ne
         lack = "does not exist" if exists is False else "is not in the input"
         repair = _repair(new, meant)
         clause = f"{user} would name {target}, which {lack}"
-        cause = f"before the change, it names {meant}"
+        cause = f"it has named {meant} so far"
         return Need(
             RiskOrigin(
                 new.change.name, clause, cause, facts=repair, suspect_fields=(field,), about=about

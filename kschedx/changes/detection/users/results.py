@@ -1,5 +1,6 @@
 """Runs the search for the users of all that a change takes away."""
 
+from collections import defaultdict
 from collections.abc import Collection, Iterator, Mapping
 from functools import cached_property
 
@@ -8,6 +9,7 @@ from kschedx.base.record import replace
 from kschedx.changes.deploy.delete_objects import DeleteObjects
 from kschedx.changes.deploy.target import SAME
 from kschedx.changes.detection.links.change import LinkedChange
+from kschedx.changes.detection.links.pod_addresses import used_addresses
 from kschedx.changes.detection.net_changes import NetChange, with_known_start
 from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.detection.users.bounds import kinds_to_list, unseen_users
@@ -15,13 +17,14 @@ from kschedx.changes.detection.users.definitions import defined_kind, lost_objec
 from kschedx.changes.detection.users.grants import refused_references, touches_grants
 from kschedx.changes.detection.users.needs import Need, needs_of
 from kschedx.changes.detection.users.new_names import missing_target, new_names_in
-from kschedx.changes.detection.users.objects import ObjectsAfter
+from kschedx.changes.detection.users.objects import Identity, ObjectsAfter
 from kschedx.changes.detection.users.rights import LostRights, takes_rights
 from kschedx.changes.detection.users.search import UserSearch
 from kschedx.changes.detection.users.taken import Part, Taken, taken_by
 from kschedx.changes.verdicts.doubt_subject import Uncertainty
 from kschedx.changes.verdicts.origin import RiskOrigin
 from kschedx.changes.verdicts.risk import Doubt, DoubtCode
+from kschedx.model.api.core import Service
 from kschedx.model.api.object_references import GATEWAY_API, group_of
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.ecosystem.custom_resources import INSTALLS_DEFINITIONS
@@ -63,17 +66,42 @@ class Losses:
     def _kinds_to_list(self) -> list[ServedKind]:
         cluster = self._result.before
         losing = [*(taken.change for taken in self._taken), *self._of_rights]
-        definitions = [each for each in losing if each.name.kind == DEFINITION]
-        kinds = kinds_to_list((each for each in losing if each not in definitions), cluster)
-        kinds += (defined_kind(each, cluster) for each in definitions if each.is_deleted)
+        definitions = (each for each in losing if each.name.kind == DEFINITION and each.is_deleted)
+        kinds = kinds_to_list((each for each in losing if each.name.kind != DEFINITION), cluster)
+        kinds += (defined_kind(each, cluster) for each in definitions)
         if self._of_grants:
             kinds += (each for each in searched_custom_kinds(cluster) if each.group == GATEWAY_API)
         if self._written and not cluster.api.is_live:  # the lists of a file cost no request
             kinds += (INGRESS_CLASS, *searched_custom_kinds(cluster))
         return list(dict.fromkeys(kinds))
 
+    def other_users_of(self, change: NetChange) -> Iterator[Identity]:
+        """Yield the objects that need an altered one, although no field of theirs names it."""
+        yield from self._users_in_needs.get(change.name, ())
+        if change.name.kind == Service.kind_name:
+            yield from self._clients_by_service.get(change.name, ())
+
+    @cached_property
+    def _users_in_needs(self) -> Mapping[ObjectName, Sequence[Identity]]:
+        users = defaultdict[ObjectName, list[Identity]](list)
+        for found in self._all_results():
+            if isinstance(found, Need):
+                users[found.origin.object] += found.users
+        return users
+
+    @cached_property
+    def _clients_by_service(self) -> Mapping[ObjectName, Sequence[Identity]]:
+        namespaces = {name.namespace for name in self._changes if name.kind == Service.kind_name}
+        clients = defaultdict[ObjectName, list[Identity]](list)
+        for used in used_addresses(self._linked.after, sorted(namespaces)):
+            clients[used.service_name].append(Identity("", *used.client.name.as_tuple))
+        return clients
+
     def results(self) -> Iterator[Need | Doubt]:
         """Yield the needs that are no longer met, and the doubts about what could not be seen."""
+        return map(self._unless_handed_over, self._all_results())
+
+    def _all_results(self) -> Iterator[Need | Doubt]:
         for taken in self._taken:
             yield from self._results_for(taken)
         rights = LostRights(self.search)
@@ -92,10 +120,10 @@ class Losses:
         change = taken.change
         if change.name.kind == DEFINITION:
             if change.is_deleted:
-                yield from map(self._unless_handed_over, lost_objects(change, self.search.objects))
+                yield from lost_objects(change, self.search.objects)
             return
         if needs := list(needs_of(taken, self.search)):
-            yield from map(self._unless_handed_over, needs) if change.is_deleted else needs
+            yield from needs
         elif taken.part is Part.OBJECT:
             for code, clause in unseen_users(change, self.search):
                 if not (code is DoubtCode.TRAFFIC and self._goes_with_app(change)):
@@ -104,13 +132,16 @@ class Losses:
 
     def _unless_handed_over(self, found: Need | Doubt) -> Need | Doubt:
         """Turn a need into a doubt if an unrendered chart may take the object over."""
-        if isinstance(found, Doubt) or (deployer := self._changed_deployer()) is None:
+        if isinstance(found, Doubt) or not self._changes[found.origin.object].is_deleted:
+            return found
+        if (deployer := self._changed_deployer) is None:
             return found
         origin = replace(
             found.origin, headline=f"unless {deployer} makes it, {found.origin.headline}"
         )
         return Doubt.of(origin, DoubtCode.REFERENCE, is_about_outcome=False)
 
+    @cached_property
     def _changed_deployer(self) -> str | None:
         for change in self._written:
             document = change.after.document
@@ -120,12 +151,17 @@ class Losses:
 
     def _goes_with_app(self, change: NetChange) -> bool:
         """Return whether a command deletes an object with workloads, and so on purpose."""
+        return change.name in self._deleted_with_app
+
+    @cached_property
+    def _deleted_with_app(self) -> Collection[ObjectName]:
         ends = (command.end for command in self._result.commands)
-        return any(
-            isinstance(end.command, DeleteObjects) and end.command.removes_app
+        removals = (
+            end
             for end in ends
-            if change.name in end.request.deleted_untracked_names
+            if isinstance(end.command, DeleteObjects) and end.command.removes_app
         )
+        return {write.name for end in removals for write in end.request.untracked_deletions}
 
     def _doubt(self, change: NetChange, code: DoubtCode, clause: str) -> Doubt:
         target = self.search.objects.identity_in(change)

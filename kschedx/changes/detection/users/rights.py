@@ -120,6 +120,7 @@ class LostRights(Record, dict=True):
 
     def describe(self, change: NetChange) -> str:
         """Return a clause on who may need what a role or a binding has given; empty if nobody."""
+        rights = "its rights" if change.is_deleted else "them"
         objects = self.search.objects
         taken = objects.identity_in(change)
         is_role = taken.kind in ROLE_KINDS
@@ -131,18 +132,17 @@ class LostRights(Record, dict=True):
         subjects = list(dict.fromkeys(grant.subject for grant in grants if self._is_lost(grant)))
         uses = [use for subject in subjects for use in self.search.uses_of(subject)]
         if users := [use.user for use in uses if is_whole or not self._is_changed(use)]:
-            return f"{describe_users(users)} may need its rights"
-        return self._describe_unseen(change, taken, subjects) if is_whole else ""
+            return f"{describe_users(users)} may need {rights}"
+        return self._describe_unseen(change, subjects, rights) if is_whole else ""
 
-    def _describe_unseen(
-        self, change: NetChange, taken: Identity, subjects: Sequence[Identity]
-    ) -> str:
+    def _describe_unseen(self, change: NetChange, subjects: Sequence[Identity], rights: str) -> str:
         """Return a clause on those who lose rights, and whose use of them no object shows."""
         objects = self.search.objects
+        taken = objects.identity_in(change)
         if any(subject.kind != "ServiceAccount" for subject in subjects):
-            return "a user or a group may need its rights"
+            return f"a user or a group may need {rights}"
         if unseen := [subject for subject in subjects if self._may_have_unseen_pods(subject)]:
-            return f"pods that were not read may need its rights, as {unseen[0]}"
+            return f"pods of {unseen[0]} that were not read may need {rights}"
         if taken.kind not in ROLE_KINDS:
             return ""
         if any("aggregate-to-" in key for key in labels_of(change.before.document)):
