@@ -15,6 +15,7 @@ from kschedx.changes.detection.assumptions import field_name
 from kschedx.changes.detection.net_changes import NetChange, net_changes
 from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.verdicts.change_list import ChangeAction, ObjectChange
+from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.snapshot.admission.requirements import CONFIG_KINDS, DATA_FIELDS
 from kschedx.replay.apiserver.merging.differences import FieldChange
 

@@ -1,7 +1,7 @@
 """Runs the search for the users of all that a change takes away."""
 
 from collections import defaultdict
-from collections.abc import Collection, Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from functools import cached_property
 
 from kschedx.base.nested_values import text_at
