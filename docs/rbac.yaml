@@ -6,8 +6,8 @@
 # You can bind the ClusterRole to other subjects, too. If you remove a kind, kschedx reports what it
 # cannot check without it. A replay needs pods and nodes.
 #
-# kschedx why also reports the conditions of any custom resource that owns pods, if it may list that
-# kind. Add a rule for each such kind:
+# kschedx also reads any custom kind that it may list: why for the conditions of what owns pods, and
+# try and check for the users of what a change deletes. Add a rule for each such kind:
 #
 #   - apiGroups: [example.com]
 #     resources: [ledgers]
@@ -100,13 +100,13 @@ rules:
   # The ends of links, such as the Ingress that names a Service's port. They are listed only for a
   # snapshot, or for a change that can break such a link. Without them, that change is "not checked".
   - apiGroups: [networking.k8s.io]
-    resources: [ingresses, networkpolicies]
+    resources: [ingressclasses, ingresses, networkpolicies]
     verbs: [list]
   - apiGroups: [rbac.authorization.k8s.io]
     resources: [clusterrolebindings, rolebindings]
     verbs: [list]
   - apiGroups: [gateway.networking.k8s.io]
-    resources: [grpcroutes, httproutes]
+    resources: [gateways, grpcroutes, httproutes, referencegrants]
     verbs: [list]
   - apiGroups: [monitoring.coreos.com]
     resources: [podmonitors, servicemonitors]

@@ -334,9 +334,13 @@ def test_refusals_of_one_field_stay_apart_if_they_have_other_values(names, count
 
 def test_doubts_of_one_kind_stay_apart_if_they_name_other_objects():
     metadata = ({"name": name, "namespace": "prod"} for name in "ab")
-    roles = "".join(document("rbac.authorization.k8s.io/v1", "Role", each) for each in metadata)
+    people = [{"kind": "Group", "name": "ops"}]
+    roles = "".join(
+        document("rbac.authorization.k8s.io/v1", "RoleBinding", each, subjects=people)
+        for each in metadata
+    )
     write({"cluster.yaml": COMPLETE + node("a") + roles})
-    command = "kubectl", "delete", "role", "a", "b", "-n", "prod"
+    command = "kubectl", "delete", "rolebinding", "a", "b", "-n", "prod"
 
     answer = json.loads(ask("try", "-f", "cluster.yaml", "-o", "json", *command).out)
 

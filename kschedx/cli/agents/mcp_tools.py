@@ -313,7 +313,7 @@ class Tools:
 
         def ask(snapshot: Snapshot, setup: Setup) -> BriefReport:
             change = _parse_change(manifests, base, namespace, snapshot)
-            if change.manifests.nothing_to_check:
+            if change.manifests.nothing_to_check and not change.keeps_part_of_base:
                 raise KschedxError("nothing-to-check", "the manifests have no workload to check")
             snapshot = self._cluster.query_server(
                 snapshot, lambda s: writes_of_manifests(s, change, setup)

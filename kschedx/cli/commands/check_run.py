@@ -202,6 +202,8 @@ class CheckRun(Record, dict=True):
             # Rendering starts programs such as helm, which must not outlive kschedx.
             with cleanup_on_signals():
                 return self._check_repository(files, change, rendering)
+        if not change.keeps_part_of_base:
+            self._require_manifests([manifests])
         cluster = self._cluster_for(change)
         with self._progress("checking"):
             return self._check(change, cluster), None
@@ -220,7 +222,6 @@ class CheckRun(Record, dict=True):
             manifests = replace(manifests, skipped_inputs=(*manifests.skipped_inputs, *unread))
         if self.stdin_as:
             manifests = manifests.with_stdin_as(self.stdin_as)
-        self._require_manifests([manifests])
         return manifests
 
     def _progress(self, doing: str) -> AbstractContextManager[OnProgress]:

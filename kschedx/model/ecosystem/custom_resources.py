@@ -116,27 +116,22 @@ SECRET_NAMES: Final = {
 
 If the field is absent, the Secret has the name of the resource.
 """
-ONLY_REPORT: Final = frozenset(
-    {
-        "acme.cert-manager.io",
-        "aquasecurity.github.io",
-        "cilium.io/CiliumEndpoint",
-        "cilium.io/CiliumEndpointSlice",
-        "cilium.io/CiliumIdentity",
-        "cilium.io/CiliumNode",
-        "cert-manager.io/CertificateRequest",
-        "custom.metrics.k8s.io",
-        "external.metrics.k8s.io",
-        "kueue.x-k8s.io/Workload",
-        "metrics.k8s.io",
-        "openreports.io",
-        "packages.operators.coreos.com",
-        "reports.kyverno.io",
-        "spdx.softwarecomposition.kubescape.io",
-        "wgpolicyk8s.io",
-    }
-)
-"""The API groups and kinds whose many objects only record something, and need no other object."""
+_ONLY_REPORT: Final = {
+    "acme.cert-manager.io": "*",
+    "aquasecurity.github.io": "*",
+    "cert-manager.io": "CertificateRequest",
+    "cilium.io": "CiliumEndpoint CiliumEndpointSlice CiliumIdentity CiliumNode",
+    "custom.metrics.k8s.io": "*",
+    "external.metrics.k8s.io": "*",
+    "kueue.x-k8s.io": "Workload",
+    "metrics.k8s.io": "*",
+    "openreports.io": "*",
+    "packages.operators.coreos.com": "*",
+    "reports.kyverno.io": "*",
+    "spdx.softwarecomposition.kubescape.io": "*",
+    "wgpolicyk8s.io": "*",
+}
+"""The kinds whose many objects only record something, by API group. "*" stands for all."""
 _PURPOSES: Final = {
     ResourcePurpose.ROUTE: {
         "gateway.networking.k8s.io": "GRPCRoute Gateway HTTPRoute TCPRoute TLSRoute UDPRoute",
@@ -184,6 +179,11 @@ def purpose_of(group: str, word: str) -> ResourcePurpose | None:
         if any(kind == "*" or word.lower() in kind_spellings(kind) for kind in kinds):
             return purpose
     return None
+
+
+def only_reports(group: str, kind: str) -> bool:
+    """Return whether the objects of a kind only record something, and so need no other object."""
+    return not {"*", kind}.isdisjoint(_ONLY_REPORT.get(group, "").split())
 
 
 def pod_making_kind(word: str) -> str | None:

@@ -10,7 +10,7 @@ from typing import Final
 from kschedx.base.nested_values import Address, split_path
 from kschedx.model.api.object_references import with_only_references
 from kschedx.model.api.schema import Value
-from kschedx.model.ecosystem.custom_resources import ONLY_REPORT, SECRET_NAMES
+from kschedx.model.ecosystem.custom_resources import SECRET_NAMES, only_reports
 from kschedx.model.snapshot.coverage import Gap, Unknown
 from kschedx.model.snapshot.served_api import ServedKind, ServedList
 from kschedx.model.snapshot.snapshot import Snapshot
@@ -26,7 +26,7 @@ API_SERVICE: Final = ServedKind(
 def searched_custom_kinds(cluster: Snapshot) -> Iterator[ServedKind]:
     """Yield the custom kinds of a cluster whose objects may need another object."""
     for kind in cluster.api.custom_kinds():
-        if ONLY_REPORT.isdisjoint((kind.group, f"{kind.group}/{kind.kind}")):
+        if not only_reports(kind.group, kind.kind):
             yield kind
 
 

@@ -65,18 +65,15 @@ def test_claims_that_were_not_read_stay_too(tried):
     assert "any claims from the templates of StatefulSet app/db stay" in out
 
 
-@pytest.mark.parametrize(
-    ("objects", "options", "is_said"),
-    [
-        ("secret/login sts/reader", ["--complete"], True),
-        ("secret/login sts/reader", [], False),
-        ("secret/login", ["--complete"], False),
-    ],
-)
-def test_that_nothing_needs_a_secret_is_said_only_if_it_is_known(tried, objects, options, is_said):
-    out = tried([*READER, *stateful_set("b")[1:]], f"kubectl delete {objects}", options)
+def test_a_deleted_secret_is_listed_with_the_workloads_that_still_need_it(tried):
+    cluster = [*READER, *stateful_set("b")[1:]]
 
-    assert ("no remaining workload needs Secret app/login" in out) == is_said
+    assert "- Secret app/login StatefulSet app/reader" in tried(
+        cluster, "kubectl delete secret/login"
+    )
+    assert "- Secret app/login no object that was read" in tried(
+        cluster, "kubectl delete secret/login sts/reader"
+    )
 
 
 def test_a_deletion_says_whether_an_ingress_still_refers_to_a_service(tried):
@@ -85,21 +82,21 @@ def test_a_deletion_says_whether_an_ingress_still_refers_to_a_service(tried):
     out = tried([*DB, SERVICE, INGRESS], script)
 
     assert "Ingress app/front would stop reaching Service app/db" in out
-    assert "refers to" not in out
-    assert "no remaining Ingress" in tried([*DB, SERVICE, INGRESS], f"{script} ingress/front")
-    assert "no remaining Ingress" in tried([*DB, SERVICE], script)
-    assert "no remaining Ingress" not in tried([*DB, SERVICE], script, options=())
+    assert "- Service app/db Ingress app/front" in out
+    unused = "- Service app/db no object that was read"
+    assert unused in tried([*DB, SERVICE, INGRESS], f"{script} ingress/front")
+    assert unused in tried([*DB, SERVICE], script)
 
 
-def test_only_objects_that_are_known_to_change_are_assumed_to_work(tried):
+def test_only_objects_that_are_known_to_change_are_listed(tried):
     old, new = (named("ConfigMap", "settings", data={"mode": each}) for each in "ab")
     other = INGRESS | {"spec": BACKEND | {"ingressClassName": "other"}}
 
-    assert "Assumes" not in tried(DB, applying(new, other))
-    assert "Assumes" not in tried([*DB, old, INGRESS], applying(old, INGRESS))
-    assert "that ConfigMap app/settings and Ingress app/front work as written" in tried(
-        [*DB, old, INGRESS], applying(new, other)
-    )
+    assert "CHANGES" not in tried(DB, applying(new), options=())
+    assert "CHANGES" not in tried([*DB, old, INGRESS], applying(old, INGRESS))
+    out = tried([*DB, old, INGRESS], applying(new, other))
+    assert "~ ConfigMap app/settings data.mode ~ Ingress app/front ingressClassName" in out
+    assert "Assumes" not in out
 
 
 @pytest.mark.parametrize(("image", "rolls"), [("x:2", True), ("x:1", False)])
@@ -112,11 +109,3 @@ def test_an_ok_of_check_names_the_workloads_that_roll_out(tmp_path, image, rolls
 
     assert out.startswith("OK")
     assert ("It rolls out StatefulSet app/a." in out) is rolls
-
-
-def test_many_objects_that_are_assumed_to_work_are_counted_as_objects(tried):
-    old, new = ([named("ConfigMap", name, data={"mode": mode}) for name in "abcd"] for mode in "ab")
-
-    out = tried([*DB, *old], applying(*new))
-
-    assert "that ConfigMap app/a and 3 other objects work as written" in out

@@ -93,7 +93,8 @@ def test_only_custom_resources_that_make_pods_are_listed(shop):
 
     assert code == 0
     assert "\nNot checked: 2 objects. Nothing found in 1 other workload" in out
-    assert [kind for kind in ("Cache", "Cluster", "Monitor", "Policy") if kind in out] == [
+    notes = out.partition("CHANGES")[0]
+    assert [kind for kind in ("Cache", "Cluster", "Monitor", "Policy") if kind in notes] == [
         "Cache",
         "Cluster",
     ]

@@ -230,7 +230,7 @@ def test_nearby_objects_change_no_simulation_and_no_check(question: str, tmp_pat
 
     reports = [json.loads(each.out) for each in (before, after)]
     for report in reports:  # a CronJob that exists has no new image, and is not written
-        for key in ("assumptions", "writes"):
+        for key in ("assumptions", "changes", "writes"):
             report.get("assessment", {}).pop(key, None)
     assert reports[0] == reports[1]
     assert before.code == after.code == ("check" in question)

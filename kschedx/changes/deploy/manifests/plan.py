@@ -81,6 +81,13 @@ class ManifestChange(Record):
     """Whether the base is from --base-ref. An error that it has too is then only a warning."""
 
     @property
+    def keeps_part_of_base(self) -> bool:
+        """Whether the manifests share an object with the base, and so are no mistyped path."""
+        return self.base is not None and any(
+            map(self.base.documents.__contains__, self.manifests.documents)
+        )
+
+    @property
     def namespaces(self) -> list[str]:
         """The namespaces that the new and the old manifests name."""
         keys = (*self.manifests.documents, *(self.base.documents if self.base else ()))

@@ -38,8 +38,8 @@ def kinds_to_list(changes: Iterable[NetChange], cluster: Snapshot) -> list[Serve
     kinds: list[ServedKind] = []
     names = {change.name.kind for change in changes}
     for name in sorted(names):
-        kinds += _NAMED_BY.get(name, ())
-        if "." in name or name.endswith("Issuer"):
+        kinds += BINDING_KINDS if name.endswith("RoleBinding") else _NAMED_BY.get(name, ())
+        if "." in name:  # an Ingress can name an Issuer, or any kind as its backend
             kinds.append(_INGRESS)
     if Service.kind_name in names:
         kinds.append(API_SERVICE)
@@ -55,11 +55,7 @@ def unseen_users(change: NetChange, search: UserSearch) -> Iterator[tuple[DoubtC
     role = role_of_write(change.writes[-1], objects.cluster)
     if role is KindRole.ROUTES and _may_carry_traffic(change, target, search):
         yield DoubtCode.TRAFFIC, "its traffic is not simulated"
-    if (
-        role is KindRole.OTHER
-        and target.is_custom
-        and (clause := _what_goes_along(change, target, search))
-    ):
+    if role is KindRole.OTHER and target.is_custom and (clause := _what_goes_along(target, search)):
         yield DoubtCode.CUSTOM_RESOURCE, clause
     if objects.cluster.is_invented or target.kind in ROLE_KINDS:
         return
@@ -86,7 +82,7 @@ def _may_carry_traffic(change: NetChange, route: Identity, search: UserSearch) -
         return False  # `detectors/traffic.py` looks at its pods
     backends = [
         (each.namespace or route.namespace, each.name)
-        for each in references_in(change.before.document)
+        for each in references_in(search.objects.earlier.get(route, {}))
         if Service.kind_name in search.kinds_of(route, each)
     ]
     changes = (
@@ -95,9 +91,9 @@ def _may_carry_traffic(change: NetChange, route: Identity, search: UserSearch) -
     return not (backends and all(each and each.is_deleted for each in changes))
 
 
-def _what_goes_along(change: NetChange, target: Identity, search: UserSearch) -> str:
+def _what_goes_along(target: Identity, search: UserSearch) -> str:
     """Return a clause on what else may go with a custom resource; empty if nothing is seen to."""
-    document = change.before.document
+    document = search.objects.earlier.get(target)
     purpose = purpose_of(target.group, target.kind)
     if purpose is ResourcePurpose.RUNS_NO_PODS:
         return ""

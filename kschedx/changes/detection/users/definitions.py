@@ -6,9 +6,11 @@ from kschedx.base.nested_values import text_at
 from kschedx.base.words import join_few_names, kind_spellings, noun_and_names
 from kschedx.changes.detection.net_changes import NetChange
 from kschedx.changes.detection.users.needs import Need
-from kschedx.changes.detection.users.objects import ObjectsAfter
+from kschedx.changes.detection.users.objects import Identity, ObjectsAfter
 from kschedx.changes.verdicts.origin import RiskOrigin
 from kschedx.changes.verdicts.risk import Doubt, DoubtCode
+from kschedx.model.cluster.wording.references import ObjectName
+from kschedx.model.snapshot.kinds import BY_TYPE, WORKLOADS
 from kschedx.model.snapshot.served_api import ServedKind
 from kschedx.model.snapshot.snapshot import Snapshot
 
@@ -28,10 +30,12 @@ def lost_objects(definition: NetChange, objects: ObjectsAfter) -> Iterator[Need 
     name = definition.name
     kind = defined_kind(definition, objects.cluster)
     lost = sorted(
-        each
-        for each in objects.remaining
-        if each.group == kind.group
-        and (each.kind == kind.kind or kind.plural in kind_spellings(each.kind))
+        {
+            each
+            for each in (*objects.remaining, *_custom_workloads(objects))
+            if each.group == kind.group
+            and (each.kind == kind.kind or kind.plural in kind_spellings(each.kind))
+        }
     )
     if lost:
         namespaces = sorted({each.namespace for each in lost} - {""})
@@ -46,3 +50,12 @@ def lost_objects(definition: NetChange, objects: ObjectsAfter) -> Iterator[Need 
         clause = f"the change deletes all {name.name or 'custom resources'} with their definition"
         origin = RiskOrigin(name, clause, "it is not known whether there are any", about="effect")
         yield Doubt.of(origin, DoubtCode.CUSTOM_RESOURCE, is_about_outcome=False)
+
+
+def _custom_workloads(objects: ObjectsAfter) -> Iterator[Identity]:
+    """Yield the remaining workloads of custom kinds, which `objects` leaves out."""
+    for kind in (BY_TYPE[each] for each in WORKLOADS):
+        for item in objects.cluster.all(kind.type).values() if kind.is_custom else ():
+            change = objects.changes.get(ObjectName.of(item))
+            if not (change and change.is_deleted):
+                yield Identity(kind.groups[0], kind.kind, item.namespace, item.name)

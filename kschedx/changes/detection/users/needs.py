@@ -138,7 +138,7 @@ def _describe_need(taken: Taken, target: Identity, uses: Sequence[Use]) -> Need:
 
 def _needs_of_made_secret(taken: Taken, maker: Identity, search: UserSearch) -> Iterator[Need]:
     """Yield the need for a Secret whose Certificate or the like goes."""
-    secret = secret_made_by(maker, taken.change.before.document)
+    secret = secret_made_by(maker, search.objects.earlier.get(maker, {}))
     if secret is None or secret in search.made_secrets:
         return
     if secret.shown_name in search.objects.changes:

@@ -11,7 +11,7 @@ from kschedx.base.nested_values import mapping_or_empty, value_at
 from kschedx.base.similar import likely_intended_name
 from kschedx.changes.detection.net_changes import NetChange
 from kschedx.changes.detection.users.needs import Need, describe_field, is_judged_otherwise
-from kschedx.changes.detection.users.objects import Identity
+from kschedx.changes.detection.users.objects import Identity, ObjectsAfter
 from kschedx.changes.detection.users.search import UserSearch, needs_in
 from kschedx.changes.verdicts.origin import RiskOrigin, SuspectField
 from kschedx.changes.verdicts.repairs import FieldValue, Repair, Repairable
@@ -20,7 +20,7 @@ from kschedx.model.api.object_references import ObjectReference
 from kschedx.model.api.release import NEWEST_MINOR
 from kschedx.model.api.served_kinds import best_version
 from kschedx.model.snapshot.admission.requirements import CONFIG_KINDS
-from kschedx.model.snapshot.coverage import ABSENT, Unknown
+from kschedx.model.snapshot.coverage import ABSENT
 from kschedx.model.snapshot.kinds import kind_of
 from kschedx.model.snapshot.served_api import ServedKind, built_in_kind
 
@@ -148,9 +148,9 @@ def _exists(target: Identity, search: UserSearch, *, may_ask: bool) -> bool | No
         return None
     kind = _served_kind(target, search)
     if cluster.api.is_live:
-        (found,) = cluster.api.fetch([(kind, target.namespace, target.name)])
-        return None if isinstance(found, Unknown) else found is not ABSENT
-    return None if search.objects.why_unlisted(kind, target.namespace) else False
+        found = ObjectsAfter(cluster, {}, [kind])
+        return target in found.earlier if found.was_listed(kind, target.namespace) else None
+    return False if search.objects.was_listed(kind, target.namespace) else None
 
 
 def _served_kind(target: Identity, search: UserSearch) -> ServedKind:

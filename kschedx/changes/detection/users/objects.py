@@ -153,21 +153,25 @@ class ObjectsAfter(Record, dict=True):
 
     def why_unlisted(self, kind: ServedKind, namespace: str = "") -> Gap | None:
         """Return why objects of a kind may be lacking in a namespace, or in any; else None."""
-        found = self._lists.get((kind, ""), self._lists.get((kind, namespace)))
-        if found is not None and not isinstance(found, Unknown):
+        if self.was_listed(kind, namespace) or self.is_whole_dump:
             return None
-        if self._input_has_all(kind, namespace):
-            return None
-        return Gap.UNREADABLE if found is None else found.reason
+        found = self._list_of(kind, namespace)
+        return found.reason if isinstance(found, Unknown) else Gap.UNREADABLE
 
-    def _input_has_all(self, kind: ServedKind, namespace: str) -> bool:
+    def was_listed(self, kind: ServedKind, namespace: str) -> bool:
+        """Return whether the input itself shows that it has a kind, and not only --complete."""
+        if not isinstance(self._list_of(kind, namespace), Unknown | None):
+            return True
         cluster = self.cluster.before_changes or self.cluster
         name = kind_of_manifest(kind.api_version, kind.kind).name
         if cluster.is_invented:
             return False
         if name in LINK_END_BY_NAME and LINK_END_BY_NAME[name].is_read_from_cluster:
             return cluster.coverage.gap_in(name, namespace or None) is None
-        return self.is_whole_dump or cluster.has_listed_untyped(name, namespace)
+        return cluster.has_listed_untyped(name, namespace)
+
+    def _list_of(self, kind: ServedKind, namespace: str) -> Sequence[Value] | Unknown | None:
+        return self._lists.get((kind, ""), self._lists.get((kind, namespace)))
 
     @property
     def is_whole_dump(self) -> bool:

@@ -124,7 +124,7 @@ class LostRights(Record, dict=True):
         objects = self.search.objects
         taken = objects.identity_in(change)
         is_role = taken.kind in ROLE_KINDS
-        if not (change.before.document or is_role) or not taken.name:
+        if not (taken in objects.earlier or is_role) or not taken.name:
             return "it is not known to whom it gives rights"
         # A new version of a program may well need less.
         is_whole = not is_role or change.is_deleted or _is_emptied(change)

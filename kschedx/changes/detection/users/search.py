@@ -18,6 +18,7 @@ from kschedx.model.ecosystem.custom_resources import SECRET_NAMES
 from kschedx.model.snapshot.admission.requirements import CONFIG_KINDS, requirements_of
 from kschedx.model.snapshot.admission.unread_fields import service_account_of
 from kschedx.model.snapshot.kinds import POD_OWNERS
+from kschedx.replay.apiserver.objects.version import Knowledge
 
 _NAMED_FROM_ANY_POD: Final = ("PriorityClass", "RuntimeClass", "StorageClass")
 """The cluster-scoped kinds that the pods of all namespaces can name."""
@@ -139,7 +140,9 @@ class UserSearch(Record, dict=True):
         """Yield the references of a template. A snapshot file has some of them only as facts."""
         cluster = self.objects.cluster
         change = self.objects.changes.get(ObjectName.of(source.item))
-        document = (change and change.after.document) or document_of(source.item, cluster)
+        document = change.after.document if change else document_of(source.item, cluster)
+        if change and change.after.known_fields is not Knowledge.WHOLE:
+            document = dict(change.requested_object.manifest or document)
         required = requirements_of(source.item, cluster) or ()
         needed = {(each.kind.lower(), each.name) for each in required}
         for reference in references_in(document):
