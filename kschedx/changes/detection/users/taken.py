@@ -54,7 +54,7 @@ def taken_by(change: NetChange, contents: ConfigContents | None) -> Iterator[Tak
         yield from (
             Taken(change, Part.PORT, port) for port in sorted(lost) if change.after.document
         )
-    elif change.after.known_fields is Knowledge.WHOLE:
+    elif change.after.document and change.after.known_fields is not Knowledge.SNAPSHOT_ONLY:
         lost_labels = (
             labels_of(change.before.document).items() - labels_of(change.after.document).items()
         )
