@@ -12,6 +12,7 @@ from kschedx.base.nested_values import ABSENT, text_at, value_at
 from kschedx.base.record import replace
 from kschedx.base.words import printable
 from kschedx.changes.detection.detectors.refused import risk_of_refusal
+from kschedx.changes.detection.detectors.stuck import risk_of_stopped_pods
 from kschedx.changes.verdicts.origin import RiskOrigin
 from kschedx.changes.verdicts.risk import RiskTopic
 from kschedx.findings.findings import Finding, Severity
@@ -40,6 +41,10 @@ from kschedx.rows.row import Label, Row
 _MAY_BE_PATCHED: Final = "a patch that this check does not include may set that field"
 _MAY_GET_VALUES: Final = "its chart was rendered with only its default values"
 _NAME_IN_TEMPLATE: Final = ("spec", "template", "metadata", "name")
+_ROWS_OF_CYCLE: Final = (
+    Row(Label.WHY, "Flux applies an object only when its dependencies are Ready"),
+    Row(Label.FIX, "remove one of these dependencies"),
+)
 
 
 def gitops_findings(manifests: Manifests, cluster: Snapshot) -> list[Finding]:
@@ -85,7 +90,8 @@ def _findings_for_conflicts(item: GitOpsObject, cluster: Snapshot) -> Iterator[F
         violation = RuleViolation(
             conflict.segments, conflict.why, is_missing_field=conflict.is_missing_field
         )
-        fault = GitOpsFault(violation, Consequence.NOT_DEPLOYED)
+        waits = conflict.is_endless_wait
+        fault = GitOpsFault(violation, Consequence.WAITS if waits else Consequence.NOT_DEPLOYED)
         if conflict.is_missing_field and _may_be_partial(item, [fault]):
             continue
         words = format_path(conflict.segments), conflict.subject, conflict.application
@@ -168,7 +174,12 @@ def _finding_for(
         refused = f"the Applications of {name}"
     headline = f"{refuser} {'may' if doubt else 'would'} refuse {refused}"
     origin = RiskOrigin(name, headline, label, about=about)
-    risk = replace(risk_of_refusal(RiskTopic.INVALID_VALUE, origin), is_certain=not doubt)
+    risk = risk_of_refusal(RiskTopic.INVALID_VALUE, origin)
+    if fault.consequence is Consequence.WAITS:
+        headline = f"{name} {'may' if doubt else 'would'} wait for itself"
+        origin = replace(origin, headline=headline, rows=_ROWS_OF_CYCLE)
+        risk = risk_of_stopped_pods(RiskTopic.INVALID_VALUE, origin)
+    risk = replace(risk, is_certain=not doubt)
     finding = replace(finding_of(risk), place=item.source, field=field)
     return finding.as_warning(doubt) if doubt else finding
 

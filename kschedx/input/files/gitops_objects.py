@@ -40,6 +40,8 @@ class Conflict(Record):
     """For an ApplicationSet, the name of the generated Application that has the conflict."""
     new_namespace: str = ""
     """The namespace that must be missing in the cluster for there to be a conflict; else empty."""
+    is_endless_wait: bool = False
+    """Whether the tool accepts the object, but waits for the object itself before it applies it."""
 
 
 class GitOpsObject(Record):

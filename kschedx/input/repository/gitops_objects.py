@@ -17,6 +17,7 @@ from kschedx.input.repository.app_projects import Projects, is_project, narrowed
 from kschedx.input.repository.application_sets import ApplicationSet
 from kschedx.input.repository.builds import Build, Item, Name
 from kschedx.input.repository.flux_conflicts import conflicts_of_kustomization
+from kschedx.input.repository.flux_cycles import dependency_cycles
 from kschedx.input.repository.problems import ExcludedError
 from kschedx.input.repository.rendering import BuildOutput, Declaration, Rendering
 from kschedx.input.repository.repository import Repository
@@ -39,6 +40,7 @@ def gitops_objects_of(
     identities = {item.identity for item in deployed if not item.generated_applications}
     objects = [*deployed, *(item for item in others if item.identity not in identities)]
     objects += _objects_with_conflicts(builds, repository, namespace)
+    objects += _objects_in_cycles(builds, repository, namespace)
     if objects and _rules_out_other_patches(repository):
         return tuple(replace(item, may_be_overridden=False) for item in objects)
     return tuple(objects)
@@ -135,6 +137,25 @@ def _objects_with_conflicts(
                 conflicts += _conflicts_of_new_namespace(item, rendering.builds[name], projects)
             if conflicts:
                 yield _with_conflicts(declaration, conflicts, rendering, repository, namespace)
+
+
+def _objects_in_cycles(
+    builds: Sequence[tuple[Rendering, Name]], repository: Repository, namespace: str
+) -> Iterator[GitOpsObject]:
+    """Yield one object of each cycle of `dependsOn` in which `builds` have a part."""
+    checked = set(builds)
+    for rendering in dict.fromkeys(rendering for rendering, _ in builds):
+        for members, conflict in dependency_cycles(_as_deployed(rendering), rendering, namespace):
+            involved = (
+                (rendering, each)
+                for name, declaration in members
+                for each in (name, declaration.parent_build, *declaration.providers)
+            )
+            errors = (rendering.outputs.get(name, BuildOutput()).error for name, _ in members)
+            is_excluded = all(isinstance(error, ExcludedError) for error in errors)
+            if not (is_excluded or checked.isdisjoint(involved)):
+                _, first = members[0]
+                yield _with_conflicts(first, [conflict], rendering, repository, namespace)
 
 
 def _conflicts_of_new_namespace(

@@ -30,6 +30,8 @@ class Consequence(Enum):
     """The API server refuses the object."""
     NOT_DEPLOYED = auto()
     """The object is stored, but the tool's controller refuses it."""
+    WAITS = auto()
+    """The tool accepts the object, but waits for something that waits for this object."""
     UNKNOWN_FIELD = auto()
     """The field is dropped or refused, unless a newer version of the tool has it."""
 
