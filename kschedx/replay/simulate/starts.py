@@ -17,6 +17,7 @@ from kschedx.base.record import replace
 from kschedx.model.api.core import ServiceAccount
 from kschedx.model.api.meta import Object
 from kschedx.model.api.node import Node
+from kschedx.model.api.workloads.deployment import Deployment
 from kschedx.model.api.workloads.job import NEXT_RUN_SUFFIX, CronJob, Job
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.startup.pod_starts import PodStart
@@ -29,6 +30,7 @@ from kschedx.model.cluster.startup.start_obstacles import OS_LABEL, StartObstacl
 from kschedx.model.cluster.startup.started_pods import has_started, sources_of
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.cluster.workloads.ownership import Owner
+from kschedx.model.cluster.workloads.revisions import without_hash
 from kschedx.model.snapshot.admission.start_settings import start_settings_of
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.simulate.initial_state import InitialState
@@ -131,12 +133,28 @@ class StartChecks:
             # A CI pipeline may still fill in the image and the references of a draft. Such a
             # placeholder is only a doubt, so that it does not hide what goes wrong afterwards.
             is_placeholder = source.metadata.facts.is_draft and obstacle.may_be_filled_in
-            if obstacle.is_certain and not is_placeholder:
+            # A rollout removes a surplus pod whether it starts or not, so that leaves no doubt. But
+            # the pod must not count as Ready if the change has taken what it needs.
+            is_surplus = self._is_being_rolled_away(live)
+            is_taken = is_surplus and obstacle.missing_object and not obstacle.predates_change
+            if obstacle.is_certain and (is_taken or not is_placeholder):
                 return obstacle
-            if not is_as_before:
+            if not (is_as_before or is_surplus):
                 self.doubts.setdefault(owner, obstacle)
                 self._checks_with_doubts[owner] = check
         return None
+
+    def _is_being_rolled_away(self, live: LivePod) -> bool:
+        """Return whether a pod is of an old ReplicaSet, which its Deployment is replacing.
+
+        If one write changes the replicas and the template, the old ReplicaSet is scaled up first.
+        """
+        workloads = self._store.workloads
+        replica_set = workloads.get(live.owner) if live.owner else None
+        item = workloads.get(_workload_or_pod(live, self._store))
+        if replica_set is None or not isinstance(item, Deployment) or item.paused:
+            return False
+        return without_hash(replica_set.template) != without_hash(item.template)
 
     def _cron_job_like(self, source: Object, job: Owner) -> CronJob | None:
         """Return a stored CronJob with the needs of a new Job, as after `create job --from`."""
