@@ -170,7 +170,7 @@ RULES: Final = (
         Severity.WARNING,
         "A workload that fails before and after the change",
         "a workload whose pods are refused, Pending or not Ready now, and that the change does "
-        "not repair; also with `--base`",
+        "not repair, or a CronJob that a stuck Job holds back; also with `--base`",
         plural_predicate="are already failing",
     ),
     CheckRule(
@@ -204,8 +204,8 @@ RULES: Final = (
         RiskTopic.BLOCKS_DRAIN,
         Severity.WARNING,
         "A disruption budget that keeps a node from draining",
-        "a disruption budget that never allows an eviction or also selects the pods of a Job, or "
-        "a node that can no longer be drained",
+        "a disruption budget that never allows an eviction or cannot count its pods, such as those "
+        "of a Job, or a node that can no longer be drained",
     ),
     CheckRule(
         "cannot-lose-a-node",

@@ -10,15 +10,18 @@ from collections.abc import Callable, Mapping
 from typing import Any, Final
 
 from kschedx.advice.edits.drains import AllowOneEviction, BudgetEdit, NarrowBudget
-from kschedx.advice.edits.manual import ManualStep, reading_step
+from kschedx.advice.edits.manual import LOSES_DATA, ManualStep, reading_step
 from kschedx.advice.fix import Fix
 from kschedx.advice.kubectl.diffs import Diff, diff_of, field_diff
+from kschedx.advice.remedies.drains.edits import CountBudgetInPods
 from kschedx.advice.remedy_kinds import RemedyKind
+from kschedx.base.record import replace
 from kschedx.base.words import join_names, noun_and_names
 from kschedx.changes.deploy.manifests.scaling import ReplicasReset
 from kschedx.changes.detection.detectors.namespaces import describe_namespaces
 from kschedx.changes.detection.facts import (
     ApplyConflict,
+    BudgetCannotCount,
     BudgetNeverAllows,
     BudgetOverJobs,
     ClaimBeforePods,
@@ -26,6 +29,7 @@ from kschedx.changes.detection.facts import (
     ClaimUsedTwice,
     ForcedClaim,
     HookBeforeManifest,
+    JobHoldsCronJob,
     LeftHook,
     LostNamespaces,
     MistypedValue,
@@ -43,10 +47,11 @@ from kschedx.model.api.json_patch import as_document
 from kschedx.model.api.policy import PodDisruptionBudget
 from kschedx.model.api.served_kinds import is_stable
 from kschedx.model.api.workloads.job import JOB_NAME_LABELS
-from kschedx.model.cluster.wording.command_line import join_commands
+from kschedx.model.cluster.wording.command_line import NO_COMMAND, join_commands
 from kschedx.model.cluster.wording.printed_commands import (
     forget_replicas_command,
     kschedx,
+    kubectl,
     patch_command,
 )
 from kschedx.model.cluster.wording.references import ObjectName
@@ -161,6 +166,40 @@ def _allow_one_eviction(facts: BudgetNeverAllows, _: ObjectName) -> tuple[Fix, .
         *notes,
         diff=_budget_diff(facts.budget, AllowOneEviction(key_of(facts.budget))),
     )
+
+
+def _count_budget_in_pods(facts: BudgetCannotCount, _: ObjectName) -> tuple[Fix, ...]:
+    """Return the fix for a PodDisruptionBudget whose limit needs a replica count in vain."""
+    budget = facts.budget
+    minimum = max(facts.ready_count - 1, 0)
+    instead = " instead of maxUnavailable" if budget.spec.max_unavailable is not None else ""
+    harm = "the number does not follow the pods, so adjust it when their number changes"
+    return manual_fixes(
+        f"Set minAvailable to {minimum}{instead}, which needs no replica count",
+        "a pod can be evicted",
+        Row(Label.HARM, harm if minimum else "the budget then protects no pod"),
+        diff=_budget_diff(budget, CountBudgetInPods(key_of(budget), minimum)),
+    )
+
+
+def _delete_stuck_job(facts: JobHoldsCronJob, name: ObjectName) -> tuple[Fix, ...]:
+    """Return the fix for the CronJob `name`, which waits for a Job that does not start."""
+    notes = [Row(Label.NOTE, "the last run that was skipped may then start at once")]
+    if facts.has_begun:
+        notes.append(Row(Label.HARM, "the work that this Job has begun stays unfinished"))
+    if facts.may_recur:
+        notes.append(Row(Label.UNSURE, "whether the next Job starts, unless the cause is repaired"))
+    step = ManualStep(
+        f"Delete Job {facts.job}",
+        tuple(notes),
+        command=kubectl("delete", "job", facts.job, "-n", name.namespace),
+        expected_result="the CronJob creates Jobs again",
+        remedy=RemedyKind.CORRECT_VALUE,
+    )
+    if facts.owns_data:
+        harm = Row(Label.HARM, "a claim that the Job owns is deleted with it")
+        step = replace(step, notes=(*notes, harm, LOSES_DATA), command=NO_COMMAND, loses_data=True)
+    return (Fix.of_manual_step(step),)
 
 
 def _exclude_jobs_from_budget(facts: BudgetOverJobs, _: ObjectName) -> tuple[Fix, ...]:
@@ -351,6 +390,8 @@ MANUAL_FIXES_BY_FACTS: Final[
     ClaimUsedTwice: _share_claim,
     BudgetNeverAllows: _allow_one_eviction,
     BudgetOverJobs: _exclude_jobs_from_budget,
+    BudgetCannotCount: _count_budget_in_pods,
+    JobHoldsCronJob: _delete_stuck_job,
     UndrainableNode: _refer_to_drain_simulation,
     ForcedClaim: _keep_forced_claim,
     PrunedClaim: _keep_pruned_claim,

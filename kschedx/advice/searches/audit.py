@@ -59,7 +59,7 @@ def fixes_for_waiting_fault(
     elif isinstance(facts, UndrainableNode):
         command = kschedx("simulate-drain", facts.node, options=facts.flags)
         known = _step(reading_step("Simulate that drain, which tests the fixes", command))
-    elif risk.topic is RiskTopic.ALREADY_FAILING:
+    elif risk.topic is RiskTopic.ALREADY_FAILING and facts is None:
         name = origin.object
         command = kschedx("why", f"{name.kind.lower()}/{name.key}")
         known = _step(reading_step(f"Ask why {name} is failing", command))

@@ -11,6 +11,7 @@ from typing import Final
 
 from kschedx.base.record import Record
 from kschedx.base.work import extra_work_limit
+from kschedx.changes.detection.uncounted_budgets import is_evicted_in_drain, pods_against_count
 from kschedx.changes.scenarios.drain.blocked_pods import blocked_summary
 from kschedx.changes.scenarios.drain.description import describe_drain
 from kschedx.changes.scenarios.drain.kubectl import DrainOptions
@@ -72,6 +73,11 @@ class BudgetDrains:
         """Return the number of active pods that the budget "namespace/name" covers."""
         return sum(live.active for live in self._state.pods_of_budget(key))
 
+    def cannot_count(self, budget: PodDisruptionBudget) -> bool:
+        """Return whether a budget blocks drains, because it cannot count its pods."""
+        pods = self._state.pods_of_budget(key_of(budget))
+        return bool(pods_against_count(budget, pods, self._state.store.workloads))
+
     def pods_over_allowance(self, budget: PodDisruptionBudget, wanted: int) -> Counter[str]:
         """Count a budget's pods on each node that has more of them than may be evicted at once.
 
@@ -82,16 +88,18 @@ class BudgetDrains:
         allowed = budget_health(
             budget.spec, sum(live.ready for live in pods), wanted
         ).disruptions_allowed
-        if any(
+        if budget.status.sync_failed or any(
             is_one_per_node(live.pod) or len(state.budgets.covering(live.pod)) > 1 for live in pods
         ):
-            # With a pod of a DaemonSet or one under two budgets, the API server may refuse an
-            # eviction whatever the numbers say.
+            # With a failed sync, a pod of a DaemonSet or one under two budgets, the API server may
+            # refuse an eviction whatever the numbers say.
             allowed = 0
         nodes = state.cluster.nodes  # a pod can outlive its node
         pods_by_node = Counter(live.node for live in pods if live.node in nodes)
         if not self._drains_each_node:
-            return Counter(dict([] if allowed else sorted(pods_by_node.items())[:1]))
+            evicted_from = {live.node for live in pods if is_evicted_in_drain(live)}
+            first = sorted(evicted_from & pods_by_node.keys())[:1]
+            return Counter({node: pods_by_node[node] for node in first if not allowed})
         return Counter({node: count for node, count in pods_by_node.items() if count > allowed})
 
     def drain_each(self, budget: PodDisruptionBudget, wanted: int) -> DrainedNodes:

@@ -180,6 +180,26 @@ class BudgetOverJobs(RiskFacts):
     budget: PodDisruptionBudget
 
 
+class BudgetCannotCount(RiskFacts):
+    """A disruption budget needs a replica count that the controllers of its pods do not have."""
+
+    budget: PodDisruptionBudget
+    ready_count: int
+    """The number of Ready pods that the budget covers."""
+
+
+class JobHoldsCronJob(RiskFacts):
+    """A Job that does not start makes its CronJob skip every run."""
+
+    job: str
+    has_begun: bool
+    """Whether earlier pods of the Job have run."""
+    owns_data: bool
+    """Whether a bound claim is deleted together with the Job."""
+    may_recur: bool
+    """Whether nothing shows that the pods of the next Job would fare better on their node."""
+
+
 class UndrainableNode(RiskFacts):
     """`kubectl drain` with these flags gets stuck on a node."""
 

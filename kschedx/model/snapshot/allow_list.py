@@ -336,6 +336,7 @@ ANNOTATIONS: Final[Mapping[str, TextCategory]] = {
     SAFE_TO_EVICT: TextCategory.WORD,
     "kubectl.kubernetes.io/restartedAt": TextCategory.TIME,
     "kubernetes.io/config.mirror": TextCategory.PRESENCE,
+    "cronjob.kubernetes.io/instantiate": TextCategory.PRESENCE,
     "pv.kubernetes.io/bind-completed": TextCategory.PRESENCE,
     "pv.kubernetes.io/bound-by-controller": TextCategory.PRESENCE,
     "pv.kubernetes.io/provisioned-by": TextCategory.PRESENCE,

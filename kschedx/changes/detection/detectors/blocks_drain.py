@@ -1,24 +1,33 @@
 """Finds the PodDisruptionBudgets that would block the drain of a node after a change.
 
-The harm shows only later, such as in the next cluster upgrade. There are three cases: a budget
-never allows an eviction, as with minAvailable 2 over 2 replicas; it selects the pods of a Job; or
-the simulated drain of a node gets stuck at it. A `Target` is a workload that the change writes. A
-`RiskOrigin` names the object to report, describes the problem, and points to the fields at fault.
+The harm shows only later, such as in the next cluster upgrade. There are four cases: a budget
+never allows an eviction, as with minAvailable 2 over 2 replicas; it selects the pods of a Job; it
+cannot count its pods for another reason; or the simulated drain of a node gets stuck at it. A
+`Target` is a workload that the change writes. A `RiskOrigin` names the object to report, describes
+the problem, and points to the fields at fault.
 """
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Collection, Iterator, Mapping, Sequence
 
 from kschedx.base.record import Record, replace
 from kschedx.base.words import format_count, inflect, join_few_names
 from kschedx.changes.deploy.target import CHANGED, SAME, Target, template_pod
 from kschedx.changes.detection.budget_drains import DRAIN_OPTIONS, BudgetDrains, DrainedNodes
-from kschedx.changes.detection.facts import BudgetNeverAllows, BudgetOverJobs, UndrainableNode
+from kschedx.changes.detection.facts import (
+    BudgetCannotCount,
+    BudgetNeverAllows,
+    BudgetOverJobs,
+    UndrainableNode,
+)
 from kschedx.changes.detection.pod_counts import format_part_of_total
 from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.detection.suspects import BUDGET_LIMIT, fields_at
+from kschedx.changes.detection.uncounted_budgets import is_evicted_in_drain, pods_against_count
 from kschedx.changes.scenarios.drain.report import BlockedPod
+from kschedx.changes.scenarios.pods import name_pods
 from kschedx.changes.verdicts.origin import RiskOrigin, SuspectField
 from kschedx.changes.verdicts.risk import Doubt, Issue, Risk, RiskCode, RiskTopic
 from kschedx.model.api.meta import Object
@@ -30,12 +39,15 @@ from kschedx.model.cluster.wording.references import ObjectIdentity, ObjectName
 from kschedx.model.cluster.workloads.budgets import (
     BudgetIndex,
     format_budget_limit,
+    needs_replica_count,
     never_allows_eviction,
     new_or_changed_budgets,
 )
-from kschedx.model.cluster.workloads.ownership import Owner, owner_of, replicas_of
+from kschedx.model.cluster.workloads.ownership import Owner, is_one_per_node, owner_of, replicas_of
 from kschedx.model.cluster.workloads.scalers import scaler_of
 from kschedx.model.snapshot.snapshot import Snapshot, key_of
+from kschedx.replay.simulate.live_pod import LivePod
+from kschedx.replay.simulate.world import World
 from kschedx.rows.row import Label, Row
 
 
@@ -49,6 +61,8 @@ class _Budget(Record):
     """The workloads in the manifests that the budget covers."""
     workloads: tuple[Object, ...]
     """All workloads that the budget covers, in the cluster or in the manifests."""
+    daemon_pods: int
+    """The number of covered pods of DaemonSets. No drain evicts them, but they count as healthy."""
 
     @property
     def pods(self) -> int:
@@ -94,15 +108,17 @@ def detect(change: ChangeResult) -> Iterator[Issue]:
         plane, lambda: change.worst_run.result.snapshot, drains_each_node=options.drains_each_node
     )
     drains_before = BudgetDrains(plane, lambda: change.before)
-    for key, budget in sorted(_budgets_to_check(change, written).items()):
-        # What a budget blocked before the change is reported only if the options ask for that.
-        reports_existing = options.reports_existing_problems or key in options.also_tested_budgets
-        old = None if reports_existing else change.before.get(PodDisruptionBudget, key)
+    uncounted = dict(_budgets_that_cannot_count(change, written))
+    origins += _newly_uncounted(uncounted, change, drains_before)
+    budgets = _budgets_to_check(change, written)
+    for key in sorted(budgets.keys() - uncounted):
+        budget = budgets[key]
+        old = _excusing_version(change, key)
         old_pod_count = drains_before.count_pods(key) if old else 0
         # The budget allowed no eviction before the change either.
         if old and old_pod_count and never_allows_eviction(old.spec, old_pod_count):
             continue
-        if never_allows_eviction(budget.item.spec, budget.pods):
+        if never_allows_eviction(budget.item.spec, budget.pods + budget.daemon_pods):
             origins.append(_describe_never_allowing(budget))
             continue
         # `max_explained_losses` is 0 when a fix is tested. Each drain would take as long as that
@@ -121,6 +137,23 @@ def detect(change: ChangeResult) -> Iterator[Issue]:
             doubts.append(_doubt_about_untried_nodes(budget, drained.untried))
     risks = (Risk.of(RiskCode.BLOCKS_DRAIN, RiskTopic.BLOCKS_DRAIN, origin) for origin in origins)
     return iter((*risks, *doubts))
+
+
+def _excusing_version(change: ChangeResult, key: str) -> PodDisruptionBudget | None:
+    """Return the budget as it was before the change, unless what it blocked then counts too."""
+    options = change.options
+    reports_existing = options.reports_existing_problems or key in options.also_tested_budgets
+    return None if reports_existing else change.before.get(PodDisruptionBudget, key)
+
+
+def _newly_uncounted(
+    uncounted: Mapping[str, RiskOrigin], change: ChangeResult, before: BudgetDrains
+) -> Iterator[RiskOrigin]:
+    """Yield the reports of the `uncounted` budgets, unless their earlier state excuses them."""
+    for key, origin in uncounted.items():
+        old = _excusing_version(change, key)
+        if not (old and before.cannot_count(old)):
+            yield origin
 
 
 def _newly_blocked(
@@ -220,7 +253,7 @@ def _budgets_over_jobs(change: ChangeResult, in_manifests: Collection[str]) -> I
     for key, names in sorted(jobs_by_budget.items()):
         spec = budgets[key].spec
         budget = ObjectName.of(budgets[key])
-        if spec.max_unavailable is not None or isinstance(spec.min_available, str):
+        if needs_replica_count(spec):
             is_in_manifests = key in in_manifests
             why = (
                 f"with {format_budget_limit(spec)}, it allows no eviction "
@@ -235,6 +268,58 @@ def _budgets_over_jobs(change: ChangeResult, in_manifests: Collection[str]) -> I
                 suspect_fields=fields_at("spec.selector") if is_in_manifests else (),
                 about=f"jobs {budget.name}",
             )
+
+
+def _budgets_that_cannot_count(
+    change: ChangeResult, in_manifests: Collection[str]
+) -> Iterator[tuple[str, RiskOrigin]]:
+    """Yield the key and the report of each budget that lacks a replica count, but not for a Job.
+
+    The budget must be `in_manifests`, or cover a workload that the change alters.
+    """
+    world = change.world
+    budgets = world.snapshot.all(PodDisruptionBudget)
+    subjects = {
+        key: target.shown_name
+        for target in change.targets
+        if target.difference != SAME
+        for key in world.budgets.covering(template_pod(target.item))
+    }
+    subjects |= {key: ObjectName.of(budgets[key]) for key in in_manifests if key in budgets}
+    for key, pods in sorted(_pods_by_budget(world, subjects).items()):
+        budget = budgets[key]
+        at_fault = [
+            live
+            for live in pods_against_count(budget, pods, world.store.workloads)
+            if live.owner is None or live.owner.kind != Job.kind_name
+        ]
+        if not at_fault:
+            continue
+        names = name_pods(at_fault, world, budget.namespace)
+        lack = "a controller with replicas" if at_fault[0].owner else "a controller"
+        harm = "it allows no eviction, so a node with one of its pods cannot be drained"
+        origin = RiskOrigin(
+            subjects[key],
+            f"{ObjectName.of(budget)} cannot count its pods",
+            f"{format_budget_limit(budget.spec)} needs a replica count, "
+            f"but it selects {names} without {lack}",
+            (Row(Label.HARM, harm),),
+            facts=BudgetCannotCount(budget, sum(live.ready for live in pods)),
+            suspect_fields=BUDGET_LIMIT if key in in_manifests else (),
+            about=f"count {budget.name}",
+        )
+        yield key, origin
+
+
+def _pods_by_budget(world: World, keys: Collection[str]) -> dict[str, list[LivePod]]:
+    """Return the pods of each of these budgets that has any."""
+    pods: dict[str, list[LivePod]] = {}
+    for namespace in {key.partition("/")[0] for key in keys}:
+        for live in world.store.pods.in_namespace(namespace):
+            for key in world.budgets.covering(live.pod):
+                if key in keys:
+                    pods.setdefault(key, []).append(live)
+    return pods
 
 
 def _pod_of_job(job: Workload) -> Pod:
@@ -300,11 +385,30 @@ def _budgets_to_check(change: ChangeResult, in_manifests: Collection[str]) -> di
         for owner, item in change.world.store.workloads.items()
         if owner not in targets and owner_of(item.metadata) is None
     ]
+    namespaces = {key.partition("/")[0] for key in in_manifests}
+    namespaces.update(owner.namespace for owner in targets)
+    pods = [
+        live
+        for namespace in sorted(namespaces)
+        if change.world.snapshot.in_namespace(PodDisruptionBudget, namespace)
+        for live in change.world.store.pods.in_namespace(namespace)
+    ]
+    items += [
+        live.pod
+        for live in pods
+        if live.owner is None and is_evicted_in_drain(live) and Owner.of(live.pod) not in targets
+    ]
     workloads_by_budget: dict[str, list[Object]] = {}
     for item in items:
         if isinstance(item, Pod | Scalable) and replicas_of(item):
             for key in index.covering(template_pod(item)):
                 workloads_by_budget.setdefault(key, []).append(item)
+    daemons = Counter(
+        key
+        for live in pods
+        if live.ready and is_one_per_node(live.pod)
+        for key in index.covering(live.pod)
+    )
     budgets = {}
     for key, workloads in workloads_by_budget.items():
         covered_targets = [targets[owner] for owner in map(Owner.of, workloads) if owner in targets]
@@ -319,7 +423,9 @@ def _budgets_to_check(change: ChangeResult, in_manifests: Collection[str]) -> di
             subject = (
                 ObjectName.of(budget) if key in in_manifests else covered_targets[0].shown_name
             )
-            budgets[key] = _Budget(budget, subject, tuple(covered_targets), tuple(workloads))
+            budgets[key] = _Budget(
+                budget, subject, tuple(covered_targets), tuple(workloads), daemons[key]
+            )
     return budgets
 
 

@@ -37,6 +37,7 @@ from kschedx.changes.detection.detectors import (
     room,
     shared_claims,
     side_effects,
+    skipped_runs,
     stuck,
     traffic,
     unchecked_pods,
@@ -92,6 +93,7 @@ DETECTORS: Final[Sequence[Detector]] = (
     blocks_drain.detect,  # a disruption budget would block later drains
     side_effects.detect,  # something else happens that is probably not meant
     already_failing.detect,  # a written workload fails with or without the change
+    skipped_runs.detect,  # a Job that does not start keeps its CronJob from running
     node_loss.detect,  # the pods of a lost node would fit nowhere else
     waiting_faults.detect,  # in an audit, a workload fails, or its rollout or scale-up would
     possible_rollouts.detect,  # a field that the input lacks may start a harmful rollout

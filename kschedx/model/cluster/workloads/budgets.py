@@ -116,6 +116,11 @@ def never_allows_eviction(spec: PodDisruptionBudgetSpec, pods: int) -> bool:
     return budget_health(spec, pods, pods).disruptions_allowed == 0
 
 
+def needs_replica_count(spec: PodDisruptionBudgetSpec) -> bool:
+    """Return whether the budget's limit refers to the replicas of its pods' controllers."""
+    return spec.max_unavailable is not None or isinstance(spec.min_available, str)
+
+
 def format_budget_limit(spec: PodDisruptionBudgetSpec) -> str:
     """Format the budget's limit, such as "minAvailable 2"."""
     if spec.max_unavailable is not None:

@@ -20,7 +20,12 @@ from kschedx.base.record import replace
 from kschedx.model.api.policy import PodDisruptionBudget
 from kschedx.model.api.workloads.replicaset import ReplicaSet
 from kschedx.model.api.workloads.workload import Scalable
-from kschedx.model.cluster.workloads.budgets import BudgetHealth, BudgetIndex, budget_health
+from kschedx.model.cluster.workloads.budgets import (
+    BudgetHealth,
+    BudgetIndex,
+    budget_health,
+    needs_replica_count,
+)
 from kschedx.model.cluster.workloads.ownership import Owner, owner_of
 from kschedx.model.snapshot.kinds import WORKLOADS
 from kschedx.replay.simulate.live_pod import LivePod
@@ -167,7 +172,7 @@ def uncountable_pods(world: World, key: str) -> list[LivePod]:
     Their controllers have no replica count, as a DaemonSet has none, and the budget needs one.
     """
     budget = world.snapshot.all(PodDisruptionBudget)[key]
-    return _pods_without_scale(budget, covered_pods(world, key), world.store.workloads)
+    return pods_without_scale(budget, covered_pods(world, key), world.store.workloads)
 
 
 def _with_status(budget: PodDisruptionBudget, health: BudgetHealth) -> PodDisruptionBudget:
@@ -198,20 +203,19 @@ def _count_health(
     disrupted = budget.status.disrupted_pods
     ready = [live.view for live in pods if live.ready_since is not None]
     healthy = len([pod for pod in ready if not (pod.terminating or pod.name in disrupted)])
-    # Only maxUnavailable, or minAvailable as a percentage, needs the controllers' replica counts.
-    if spec.max_unavailable is None and not isinstance(spec.min_available, str):
+    if not needs_replica_count(spec):
         return budget_health(spec, healthy, len(pods))
     owners = set(map(attrgetter("owner"), pods)) - {None}
     may_lack_scale = budget.status.sync_failed or any(
         owner.kind in KINDS_WITHOUT_SCALE for owner in owners
     )
-    if may_lack_scale and _pods_without_scale(budget, pods, workloads):
+    if may_lack_scale and pods_without_scale(budget, pods, workloads):
         return BudgetHealth(healthy, 0, 0)  # the controller fails and allows no eviction
     expected = _total_replicas(owners, pods, workloads)
     return None if expected is None else budget_health(spec, healthy, expected)
 
 
-def _pods_without_scale(
+def pods_without_scale(
     budget: PodDisruptionBudget, pods: Iterable[LivePod], workloads: Mapping[Owner, object]
 ) -> list[LivePod]:
     """Return the pods whose controller has no replica count, if the budget needs one.
@@ -220,7 +224,7 @@ def _pods_without_scale(
     directly. The pods of such controllers are returned if the budget's status says SyncFailed, and
     no pod of a kind in `KINDS_WITHOUT_SCALE` explains that.
     """
-    if budget.spec.max_unavailable is None and not isinstance(budget.spec.min_available, str):
+    if not needs_replica_count(budget.spec):
         return []
     owned = [(live, live.owner) for live in pods if live.owner is not None]
     certain = [live for live, owner in owned if owner.kind in KINDS_WITHOUT_SCALE]
