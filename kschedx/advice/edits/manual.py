@@ -23,6 +23,8 @@ from kschedx.rows.row import Label, Row, not_simulated_row, result_row
 
 NO_FIX: Final = Row(Label.NOTE, "kschedx knows no fix for this")
 LOSES_DATA: Final = Row(Label.NOTE, "kschedx prints no command for this, because it loses data")
+UNTIL_CHANGE_IS_MADE: Final = "until you have made the change"
+"""The `until_clause` of a step that must follow the user's change."""
 
 
 class ManualStep(Edit):

@@ -10,7 +10,7 @@ from collections.abc import Callable, Mapping
 from typing import Any, Final
 
 from kschedx.advice.edits.drains import AllowOneEviction, BudgetEdit, NarrowBudget
-from kschedx.advice.edits.manual import LOSES_DATA, ManualStep, reading_step
+from kschedx.advice.edits.manual import LOSES_DATA, UNTIL_CHANGE_IS_MADE, ManualStep, reading_step
 from kschedx.advice.fix import Fix
 from kschedx.advice.kubectl.diffs import Diff, diff_of, field_diff
 from kschedx.advice.remedies.drains.edits import CountBudgetInPods
@@ -190,9 +190,10 @@ def _delete_stuck_job(facts: JobHoldsCronJob, name: ObjectName) -> tuple[Fix, ..
     if facts.may_recur:
         notes.append(Row(Label.UNSURE, "whether the next Job starts, unless the cause is repaired"))
     step = ManualStep(
-        f"Delete Job {facts.job}",
+        f"{'After the change, delete' if facts.follows_change else 'Delete'} Job {facts.job}",
         tuple(notes),
         command=kubectl("delete", "job", facts.job, "-n", name.namespace),
+        until_clause=UNTIL_CHANGE_IS_MADE if facts.follows_change else "",
         expected_result="the CronJob creates Jobs again",
         remedy=RemedyKind.CORRECT_VALUE,
     )

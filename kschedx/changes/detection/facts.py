@@ -198,6 +198,8 @@ class JobHoldsCronJob(RiskFacts):
     """Whether a bound claim is deleted together with the Job."""
     may_recur: bool
     """Whether nothing shows that the pods of the next Job would fare better on their node."""
+    follows_change: bool
+    """Whether the CronJob is yet to be written. A run before that would get the old template."""
 
 
 class UndrainableNode(RiskFacts):

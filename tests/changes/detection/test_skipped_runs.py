@@ -102,10 +102,16 @@ def test_a_change_that_frees_the_cron_job_or_leaves_its_runs_alone_is_ok(tmp_pat
     assert screen.startswith("OK: ")
 
 
+def test_the_job_goes_after_the_change_so_that_the_next_run_has_the_new_template(tmp_path):
+    screen = answer(tmp_path, [cron_job(), job(), WAITING], f"try {NEW_IMAGE}")
+
+    assert "What to do 1. After the change, delete Job backup-1" in screen
+
+
 def test_with_the_printed_fix_only_the_deletion_itself_is_left(tmp_path):
     cluster = ClusterFile(tmp_path, node("n0"), cron_job(), job(), WAITING)
 
-    _, screen = cluster.screen(f"try '{FIX}; {NEW_IMAGE}'")
+    _, screen = cluster.screen(f"try '{NEW_IMAGE}; {FIX}'")
 
     assert screen.startswith("Caution: Job default/backup-1 would be deleted.")
     assert "skips" not in screen

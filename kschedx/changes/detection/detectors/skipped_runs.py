@@ -39,7 +39,7 @@ def detect(change: ChangeResult) -> Iterator[Issue]:
         name = ObjectName.of(cron_job)
         for active in jobs_without_end(cron_job, change.world, change.control_plane, scale_ups):
             if active.obstacle:
-                origin = _describe(cron_job, active, active.obstacle)
+                origin = _describe(cron_job, active, active.obstacle, change)
                 yield Risk.of(RiskCode.SIDE_EFFECT, RiskTopic.ALREADY_FAILING, origin)
             elif active.is_undecided:
                 headline = f"{name} skips its runs until Job {active.job.name} ends"
@@ -69,7 +69,9 @@ def _may_change_runs(write: Write) -> bool:
     return not write.is_unchanged and sections != {"metadata"}
 
 
-def _describe(cron_job: CronJob, active: ActiveJob, obstacle: Summary) -> RiskOrigin:
+def _describe(
+    cron_job: CronJob, active: ActiveJob, obstacle: Summary, change: ChangeResult
+) -> RiskOrigin:
     name = ObjectName.of(cron_job)
     job = active.job
     why = (
@@ -80,6 +82,7 @@ def _describe(cron_job: CronJob, active: ActiveJob, obstacle: Summary) -> RiskOr
         has_begun=bool(job.status.succeeded or job.status.failed),
         owns_data=_owns_data(job, active.world.snapshot),
         may_recur=active.has_failed_start and _images(job) == _images(cron_job),
+        follows_change=change.options.audit is None,
     )
     return RiskOrigin(
         name,

@@ -7,6 +7,7 @@ a verdict, labelled facts, a table of the effects on Ready pods, and fixes.
 
 from collections.abc import Iterator
 
+from kschedx.advice.edits.manual import UNTIL_CHANGE_IS_MADE
 from kschedx.advice.fixes import Fixes
 from kschedx.base.record import replace
 from kschedx.changes.verdicts.change_list import ChangeTable
@@ -29,7 +30,9 @@ def what_if_card(report: WhatIfReport, *, details: bool = False) -> Card:
         change_table=ChangeTable.of(report.assessment.changes),
         outlook=report.outlook,
         what_to_do=WhatToDo(
-            Fixes(report.fixes, rejected=report.rejected_fixes), report.heading, is_fix_needed=False
+            Fixes(report.fixes, rejected=report.rejected_fixes),
+            _heading(report),
+            is_fix_needed=False,
         ),
         footer_sentences=(report.footer, *report.limits),
     )
@@ -75,3 +78,10 @@ def what_if_details(report: WhatIfReport) -> Iterator[Section]:
             of_parts.append(("/drain", report.drain.assumptions))
     search = report.search.message if report.search else ""
     yield method_section(report.assumptions, search, of_parts)
+
+
+def _heading(report: WhatIfReport) -> str:
+    """Return the heading of the fixes, which says "beforehand" only if that holds for all."""
+    steps = (step for fix in report.fixes for step in fix.steps)
+    follows_change = any(step.wait == UNTIL_CHANGE_IS_MADE for step in steps)
+    return "What to do" if follows_change else report.heading
