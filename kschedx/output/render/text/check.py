@@ -63,8 +63,9 @@ def render_check(report: CheckReport, style: Style, *, verbose: bool = False) ->
         _write_audit(page, report.problems)
     else:
         _write_problems(page, report.problems)
-    write_changes(page, card.change_table)
-    page.blank_line()
+    if card.change_table.lines and (style.details or not card.change_table.is_detail):
+        write_changes(page, card.change_table)
+        page.blank_line()
     notes = notes_section(report, shows_everything=shows_everything)
     for section in card.with_details(check_details(report) if style.details else [notes]).details:
         write_section(page, section)
