@@ -100,6 +100,10 @@ def references_in(document: Value) -> Iterator[ObjectReference]:
         if kind := _KIND_BY_ANNOTATION.get(key):
             namespace, _, name = str(text).rpartition("/")
             yield ObjectReference(("metadata", "annotations", key), name, namespace, kind)
+    if document.get("kind") == "ConfigMap":
+        for key, text in mapping_or_empty(document.get("data")).items():
+            if reference := _reference_in_setting(("data", key), str(key), str(text)):
+                yield reference
     if document.get("kind") in ("ConfigMap", "Secret"):
         return
     group = group_of(document)
@@ -150,8 +154,10 @@ def _reference_in_setting(path: Address, setting: str, value: str) -> ObjectRefe
     if (kind and kind[1] == "service") or not (kind or match[1]):
         return None
     namespace = "" if not match[1] or match[1].startswith("$") else match[1]
-    word = kind[1] if kind else "secret"
-    return ObjectReference(path, match[2], namespace, word=word, is_setting=True)
+    word = kind[1] if kind else ""
+    return ObjectReference(
+        path, match[2], namespace, word=word, may_be_any_kind=True, is_setting=True
+    )
 
 
 def _reference_in_mapping(

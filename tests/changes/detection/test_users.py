@@ -124,6 +124,7 @@ USERS = {
     "a Service": (SERVICE, recipe(serviceRef={"name": "tap"}), "would"),
     "a certificate": (SECRET, ingress("front", tls=[{"secretName": "login"}]), "would"),
     "a class": (CLASS, ingress("front", ingressClassName="nginx"), "would"),
+    "a setting": (SECRET, named("ConfigMap", "router", data={"dh-param": "app/login"}), "may"),
     "an argument": (SECRET, reader({"args": ["--certificate=$(NAMESPACE)/login"]}), "may"),
 }
 NO_USERS = {

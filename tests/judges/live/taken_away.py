@@ -144,6 +144,7 @@ def main(binaries, charts, *releases):
         ) as cluster,
     ):
         os.environ |= {"KUBECONFIG": str(cluster.plane.kubeconfig), "HOME": folder}
+        cluster.run("kubectl label node --all kubernetes.io/os=linux")
         for each in folders:
             shell(*helm("install", each, "old"), "--create-namespace")
         time.sleep(5)  # the stand-in kubelets start the pods

@@ -102,7 +102,7 @@ def _describe_need(taken: Taken, target: Identity, uses: Sequence[Use]) -> Need:
     place = describe_field(first.reference.path).removesuffix(".name")
     named = f"its field {place} names it" if place and first.pods is None and is_one else ""
     if first.reference.is_setting:
-        named = "an argument or a variable has its name"
+        named = f"{'an argument or a variable' if first.pods else f'its key {first.reference.path[-1]}'} has that name"
     detail = taken.detail
     fields: tuple[SuspectField, ...] = ()
     match taken.part:

@@ -18,7 +18,6 @@ from kschedx.model.api.served_kinds import is_namespaced
 from kschedx.model.api.workloads.revision import Revision
 from kschedx.model.api.workloads.workload import PodOwner
 from kschedx.model.cluster.wording.references import ObjectName
-from kschedx.model.snapshot.admission.requirements import CONFIG_KINDS
 from kschedx.model.snapshot.coverage import Gap, Omission, Unknown
 from kschedx.model.snapshot.definition_files import DEFINITION
 from kschedx.model.snapshot.kinds import BY_TYPE, LINK_END_BY_NAME
@@ -100,7 +99,7 @@ class ObjectsAfter(Record, dict=True):
 
     def _untyped_documents(self) -> Iterator[Value | None]:
         for (kind, namespace, name), original in self.cluster.untyped_objects.items():
-            if kind in CONFIG_KINDS:  # they name nothing
+            if kind == "Secret":  # it names nothing
                 metadata = {"namespace": namespace, "name": name}
                 yield {"apiVersion": "v1", "kind": kind, "metadata": metadata}
             elif kind not in _NEED_NOTHING:

@@ -28,6 +28,7 @@ from kschedx.model.api.core import Service
 from kschedx.model.api.object_references import GATEWAY_API, group_of
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.ecosystem.custom_resources import INSTALLS_DEFINITIONS
+from kschedx.model.snapshot.admission.requirements import CONFIG_KINDS
 from kschedx.model.snapshot.definition_files import DEFINITION
 from kschedx.model.snapshot.listed_objects import INGRESS_CLASS, searched_custom_kinds
 from kschedx.model.snapshot.served_api import ServedKind
@@ -54,7 +55,11 @@ class Losses:
         self._of_grants = list(filter(touches_grants, (*self._written, *deleted)))
         objects = ObjectsAfter(cluster, changes, self._kinds_to_list())
         self._linked = LinkedChange.of(result)
-        self.search = UserSearch(objects, self._linked.after)
+        names = (taken.change.name for taken in self._taken)
+        of_configs = {name.namespace for name in names if name.kind in CONFIG_KINDS}
+        self.search = UserSearch(
+            objects, self._linked.after, of_configs if cluster.api.is_live else ()
+        )
 
     @cached_property
     def restarted(self) -> Collection[ObjectName]:

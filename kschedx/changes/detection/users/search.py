@@ -18,6 +18,7 @@ from kschedx.model.ecosystem.custom_resources import SECRET_NAMES
 from kschedx.model.snapshot.admission.requirements import CONFIG_KINDS, requirements_of
 from kschedx.model.snapshot.admission.unread_fields import service_account_of
 from kschedx.model.snapshot.kinds import POD_OWNERS
+from kschedx.model.snapshot.served_api import built_in_kind
 from kschedx.replay.apiserver.objects.version import Knowledge
 
 _NAMED_FROM_ANY_POD: Final = ("PriorityClass", "RuntimeClass", "StorageClass")
@@ -43,6 +44,8 @@ class UserSearch(Record, dict=True):
     objects: ObjectsAfter
     pods: LinkedCluster
     """The cluster after the change, for its workloads."""
+    namespaces_to_ask: Collection[str] = ()
+    """The namespaces in which a live cluster is asked for the ConfigMaps that running pods name."""
     _uses_of_pods: dict[str, Mapping[str, Sequence[Use]]] = field(default_factory=dict)
     _kinds_by_word: dict[tuple[str, str], Collection[str]] = field(default_factory=dict)
 
@@ -76,7 +79,7 @@ class UserSearch(Record, dict=True):
         kinds = self.kinds_of(user, reference)
         if kinds:
             is_possible = target.kind in kinds
-        elif reference.key:
+        elif reference.key or reference.is_setting:
             is_possible = reference.may_be_any_kind and target.kind in CONFIG_KINDS
         else:
             is_usual = target.is_custom or target.kind in _USUAL_TARGETS
@@ -128,13 +131,34 @@ class UserSearch(Record, dict=True):
     def _index_of_pods(self, namespace: str) -> Mapping[str, Sequence[Use]]:
         if namespace not in self._uses_of_pods:
             sources = self.pods.pod_sources(namespace)
-            self._uses_of_pods[namespace] = _by_name(
+            uses = [
                 Use(Identity("", *source.name.as_tuple), reference, source)
                 for source in sources
                 if not (source.is_switched_off or source.index)
                 for reference in self._references_of_pods(source)
+            ]
+            fetched = (
+                self._uses_of_settings(uses, namespace)
+                if namespace in self.namespaces_to_ask
+                else ()
             )
+            self._uses_of_pods[namespace] = _by_name((*uses, *fetched))
         return self._uses_of_pods[namespace]
+
+    def _uses_of_settings(self, uses: Iterable[Use], namespace: str) -> Iterator[Use]:
+        """Yield the names in the ConfigMaps that running pods get as an argument or a variable."""
+        named = (use.reference for use in uses if use.pods and use.pods.pods)
+        names = sorted(
+            {each.name for each in named if each.is_setting and each.word == "configmap"}
+        )
+        users = [Identity("", "ConfigMap", namespace, name) for name in names]
+        users = [user for user in users if user.shown_name not in self.objects.changes]
+        kind = built_in_kind("v1", "ConfigMap")
+        assert kind is not None
+        found = self.objects.cluster.api.fetch([(kind, namespace, user.name) for user in users])
+        for user, document in zip(users, found, strict=True):
+            if isinstance(document, dict):
+                yield from (Use(user, reference) for reference in references_in(document))
 
     def _references_of_pods(self, source: PodSource) -> Iterator[ObjectReference]:
         """Yield the references of a template. A snapshot file has some of them only as facts."""
