@@ -11,7 +11,14 @@ from collections.abc import Iterator
 from typing import Any, Final, NamedTuple
 
 from kschedx.base.lazy_regex import lazy_compile
-from kschedx.base.nested_values import Address, mapping_or_empty, text_at, value_at
+from kschedx.base.nested_values import (
+    Address,
+    items_at,
+    list_or_empty,
+    mapping_or_empty,
+    text_at,
+    value_at,
+)
 from kschedx.model.api.schema import Value
 
 GATEWAY_API: Final = "gateway.networking.k8s.io"
@@ -84,7 +91,7 @@ class ObjectReference(NamedTuple):
     may_be_any_kind: bool = False
     """Whether the field surely names an object, even if `word` is no kind."""
     is_setting: bool = False
-    """Whether `name` is the value of an option or a variable. It may be a secret, and no name."""
+    """Whether only a program knows what `name` means, as for an option. It may be a secret."""
     labels: tuple[tuple[str, str], ...] = ()
     """The labels that a selector asks for. A selector has no `name`."""
 
@@ -106,10 +113,25 @@ def references_in(document: Value) -> Iterator[ObjectReference]:
                 yield reference
     if document.get("kind") in ("ConfigMap", "Secret"):
         return
+    if document.get("kind") == "Role":
+        yield from _objects_read_by(document)
     group = group_of(document)
     for field, value in document.items():
         if field not in ("metadata", "status"):
             yield from _references_at((field,), str(field), value, group)
+
+
+def _objects_read_by(role: Value) -> Iterator[ObjectReference]:
+    """Yield the ConfigMaps and Secrets that a Role lets a program read by name, and not write."""
+    for rule in items_at(role, "rules"):
+        verbs = set(map(str, list_or_empty(rule.get("verbs"))))
+        for kind in ("ConfigMap", "Secret") if verbs <= {"get", "list", "watch"} else ():
+            if f"{kind.lower()}s" in list_or_empty(rule.get("resources")):
+                names = map(str, list_or_empty(rule.get("resourceNames")))
+                path = "rules", "resourceNames"
+                yield from (
+                    ObjectReference(path, name, kind=kind, is_setting=True) for name in names
+                )
 
 
 def _references_at(path: Address, field: str, value: Any, group: str) -> Iterator[ObjectReference]:

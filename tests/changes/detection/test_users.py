@@ -26,8 +26,9 @@ def reader(container=None, **pod):
     return item
 
 
-def role(name, *resources, verbs=("get", "list")):
+def role(name, *resources, verbs=("get", "list"), names=()):
     rules = [{"apiGroups": [""], "resources": [each], "verbs": list(verbs)} for each in resources]
+    rules = [rule | {"resourceNames": list(names)} for rule in rules] if names else rules
     return named("Role", name, RBAC, rules=rules)
 
 
@@ -125,6 +126,7 @@ USERS = {
     "a certificate": (SECRET, ingress("front", tls=[{"secretName": "login"}]), "would"),
     "a class": (CLASS, ingress("front", ingressClassName="nginx"), "would"),
     "a setting": (SECRET, named("ConfigMap", "router", data={"dh-param": "app/login"}), "may"),
+    "a role": (SECRET, role("r", "secrets", names=["login"]), "may"),
     "an argument": (SECRET, reader({"args": ["--certificate=$(NAMESPACE)/login"]}), "may"),
 }
 NO_USERS = {
@@ -136,6 +138,10 @@ NO_USERS = {
     "no reference": (KETTLE, recipe(metal={"name": "copper"})),
     "optional": (SECRET, recipe(secretRef={"name": "login", "optional": True})),
     "a secret value": (SECRET, recipe(clientSecret="login")),
+    "a role that writes it": (
+        SECRET,
+        role("r", "secrets", verbs=["get", "update"], names=["login"]),
+    ),
     "made again": (
         SECRET,
         ingress("front", tls=[{"secretName": "login"}]),
@@ -166,6 +172,20 @@ def test_a_deleted_object_that_nothing_needs_is_ok(tried, checked, objects):
 
     assert tried([*rest, target], applying(target, verb="delete")).startswith("OK")
     assert checked([*rest, target], rest, "--prune").startswith("OK")
+
+
+def test_a_workload_whose_pods_are_pending_still_needs_its_secret(tmp_path):
+    objects = running(
+        reader({"envFrom": [{"secretRef": {"name": "login"}}]}, nodeSelector={"a": "b"})
+    )
+    for pod in (each for each in objects if each["kind"] == "Pod"):
+        del pod["spec"]["nodeName"]
+        pod["status"] = {"phase": "Pending"}
+    (file := tmp_path / "cluster.yaml").write_text(yaml.safe_dump_all(objects))
+
+    said = ask("try", "-f", str(file), "--complete", "kubectl delete secret login -n app")
+
+    assert said.out.startswith("Caution: StatefulSet app/web would lose Secret app/login")
 
 
 def test_a_user_that_goes_or_is_pointed_elsewhere_does_not_count(tried):

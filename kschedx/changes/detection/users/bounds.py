@@ -18,12 +18,14 @@ from kschedx.changes.verdicts.risk import DoubtCode
 from kschedx.model.api.core import Service
 from kschedx.model.api.object_references import GATEWAY_API, references_in
 from kschedx.model.ecosystem.custom_resources import ResourcePurpose, purpose_of
+from kschedx.model.snapshot.admission.requirements import CONFIG_KINDS
 from kschedx.model.snapshot.coverage import Gap
 from kschedx.model.snapshot.listed_objects import API_SERVICE, searched_custom_kinds
 from kschedx.model.snapshot.served_api import ServedKind
 from kschedx.model.snapshot.snapshot import Snapshot
 
 _INGRESS: Final = ServedKind("networking.k8s.io/v1", "Ingress", "ingresses", is_namespaced=True)
+_ROLE: Final = ServedKind("rbac.authorization.k8s.io/v1", "Role", "roles", is_namespaced=True)
 _NAMED_BY: Final = {
     "IngressClass": (_INGRESS,),
     "Secret": (_INGRESS,),
@@ -41,6 +43,8 @@ def kinds_to_list(changes: Iterable[NetChange], cluster: Snapshot) -> list[Serve
         kinds += BINDING_KINDS if name.endswith("RoleBinding") else _NAMED_BY.get(name, ())
         if "." in name:  # an Ingress can name an Issuer, or any kind as its backend
             kinds.append(_INGRESS)
+    if not names.isdisjoint(CONFIG_KINDS):
+        kinds.append(_ROLE)
     if Service.kind_name in names:
         kinds.append(API_SERVICE)
     if names:  # a custom resource may also run its pods as an account that loses rights

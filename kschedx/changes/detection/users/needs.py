@@ -5,6 +5,7 @@ from typing import Final, NamedTuple
 
 from kschedx.base.nested_values import Address
 from kschedx.base.words import inflect
+from kschedx.changes.detection.links.cluster import PodSource
 from kschedx.changes.detection.users.objects import Identity
 from kschedx.changes.detection.users.search import Use, UserSearch, secret_made_by
 from kschedx.changes.detection.users.taken import Part, Taken, labels_of
@@ -64,7 +65,7 @@ def needs_of(taken: Taken, search: UserSearch) -> Iterator[Need]:
 
 def _needs(use: Use, taken: Taken, target: Identity) -> bool:
     reference = use.reference
-    is_simulated = use.pods is not None and not reference.is_setting
+    is_simulated = use.pods is not None and not (reference.is_setting or _only_waits(use.pods))
     if reference.is_optional or is_judged_otherwise(use.user, reference, target.kind):
         return False
     match taken.part:
@@ -86,6 +87,11 @@ def _needs(use: Use, taken: Taken, target: Identity) -> bool:
             return taken.detail in dict(wanted) and wanted <= old and not wanted <= new
 
 
+def _only_waits(source: PodSource) -> bool:
+    """Return whether a workload has only pods without a node, for which no restart is simulated."""
+    return bool(source.pods) and not any(pod.spec.node_name for pod in source.pods)
+
+
 def _is_key_removed(key: str, taken: Taken) -> bool:
     """Return whether a key is gone, so that the simulation shows a pod that cannot start."""
     document = taken.change.after.document
@@ -101,8 +107,8 @@ def _describe_need(taken: Taken, target: Identity, uses: Sequence[Use]) -> Need:
     first = uses[0]
     place = describe_field(first.reference.path).removesuffix(".name")
     named = f"its field {place} names it" if place and first.pods is None and is_one else ""
-    if first.reference.is_setting:
-        named = f"{'an argument or a variable' if first.pods else f'its key {first.reference.path[-1]}'} has that name"
+    if first.reference.is_setting and first.pods:
+        named = "an argument or a variable has its name"
     detail = taken.detail
     fields: tuple[SuspectField, ...] = ()
     match taken.part:
