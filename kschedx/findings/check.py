@@ -52,7 +52,7 @@ from kschedx.findings.rules import (
     is_error,
     is_stuck_or_unsafe,
 )
-from kschedx.findings.same_error import ErrorComparison
+from kschedx.findings.same_error import ErrorComparison, loses_data_again
 from kschedx.findings.unchecked_input import unchecked_input
 from kschedx.findings.unfilled_values import as_error_unless_filled_in
 from kschedx.input.files.manifests import Manifests
@@ -362,7 +362,7 @@ def compare_with_base(
         if not finding.is_about_unchecked_input
         # The base has no base of its own, so each of its policies seems to change.
         and not finding.about.startswith(ABOUT_UNREAD_LINK)
-        and not _loses_data_again(finding, change.base, plan.manifests)
+        and not loses_data_again(finding, change.base, plan.manifests)
     ]
     base_errors = list(filter(is_error, base_findings))
     comparison = ErrorComparison(base_plan, plan)
@@ -416,18 +416,6 @@ def _mark_if_not_new(finding: Finding, base_findings: Sequence[Finding]) -> Find
     if finding.topic is RiskTopic.MAY_STOP:
         finding = finding.with_rows(Row(Label.NOTE, "the base has this cause too"))
     return replace(finding, is_new=False)
-
-
-def _loses_data_again(finding: Finding, base: Manifests, manifests: Manifests) -> bool:
-    """Return whether the base's finding is on a recreated claim that has changed once more.
-
-    The claim then loses its data a second time, so the base's finding must not hide that.
-    """
-    if finding.topic is not RiskTopic.RECREATED_CLAIM or finding.object is None:
-        return False
-    old = base.documents.get(finding.object.as_tuple)
-    new = manifests.documents.get(finding.object.as_tuple)
-    return old is not None and new is not None and old.value != new.value
 
 
 def _is_deadlock_of_base(finding: Finding, base_findings: Sequence[Finding]) -> bool:

@@ -10,7 +10,7 @@ from typing import Any, Final
 
 from kschedx.base.record import Record
 from kschedx.changes.deploy.manifests.plan import ApplyPlan
-from kschedx.changes.verdicts.origin import SuspectField
+from kschedx.changes.verdicts.origin import ABOUT_USED, SuspectField
 from kschedx.changes.verdicts.risk import RiskTopic
 from kschedx.findings.findings import Finding
 from kschedx.input.files.manifests import Manifests
@@ -140,3 +140,18 @@ def _without(keys: frozenset[str], value: Any) -> Any:
             del kept["metadata"]
         return kept
     return [_without(keys, item) for item in value] if isinstance(value, list) else value
+
+
+def loses_data_again(finding: Finding, base: Manifests, manifests: Manifests) -> bool:
+    """Return whether the base's finding is a loss that this change repeats, and so hides nothing.
+
+    That is so for content that the cluster has got since, and that each apply empties, and for a
+    recreated claim that has changed once more.
+    """
+    if finding.about.startswith(ABOUT_USED):
+        return True
+    if finding.topic is not RiskTopic.RECREATED_CLAIM:
+        return False
+    old = base.documents.get(finding.object.as_tuple)
+    new = manifests.documents.get(finding.object.as_tuple)
+    return old is not None and new is not None and old.value != new.value

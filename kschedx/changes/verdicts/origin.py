@@ -45,6 +45,8 @@ The name of the kind follows.
 """
 ABOUT_UNREAD_LINK: Final = f"{ABOUT_UNREAD}end of a link: "
 """Like `ABOUT_UNREAD`, if those objects may have a link that the change breaks."""
+ABOUT_USED: Final = "used"
+"""The start of `RiskOrigin.about` for something that goes, and that other objects need."""
 
 
 class SuspectField(Record):

@@ -249,6 +249,18 @@ def test_content_counts_if_it_is_named_or_was_all(tried, checked, case):
         assert out.startswith("OK") == (not says), out
 
 
+def test_a_base_that_empties_the_same_content_hides_nothing(tmp_path):
+    filled, empty = (named("ConfigMap", "settings", data={"a": each}) for each in ("1", ""))
+    (cluster := tmp_path / "cluster.yaml").write_text(
+        yaml.safe_dump_all([*running(MOUNTING), filled])
+    )
+    (app := tmp_path / "app.yaml").write_text(yaml.safe_dump_all([MOUNTING, empty]))
+
+    said = ask("check", str(app), "--base", str(app), "-f", str(cluster), "--complete")
+
+    assert "would lose all content of ConfigMap app/settings" in flat(said.out)
+
+
 def test_an_unread_secret_counts_only_if_a_command_wipes_it(tried):
     user = reader({"envFrom": [{"secretRef": {"name": "login"}}]})
     empty = named("Secret", "login")

@@ -7,7 +7,7 @@ name the object, the manifests, and the custom kinds that the user may list.
 from collections.abc import Iterable, Iterator
 from typing import Final
 
-from kschedx.base.nested_values import items_at, text_at, value_at
+from kschedx.base.nested_values import value_at
 from kschedx.changes.deploy.kind_roles import KindRole, role_of_write
 from kschedx.changes.detection.net_changes import NetChange
 from kschedx.changes.detection.users.needs import describe_users
@@ -105,11 +105,6 @@ def _what_goes_along(target: Identity, search: UserSearch) -> str:
         return "what goes with it is not simulated"
     if value_at(document, "metadata.finalizers") and purpose is None:
         return "what its controller does for its finalizer is not simulated"
-    owned = [
-        identity
-        for identity, each in search.objects.remaining.items()
-        if target.namespace in ("", identity.namespace)
-        for owner in items_at(each, "metadata.ownerReferences")
-        if (text_at(owner, "kind"), text_at(owner, "name")) == (target.kind, target.name)
-    ]
+    dependents = search.objects.dependents.get((target.kind, target.name), ())
+    owned = [each for each in dependents if target.namespace in ("", each.namespace)]
     return f"{describe_users(owned)} would go with it" if owned and purpose is None else ""

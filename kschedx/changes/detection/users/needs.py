@@ -9,7 +9,7 @@ from kschedx.changes.detection.links.cluster import PodSource
 from kschedx.changes.detection.users.objects import Identity
 from kschedx.changes.detection.users.search import Use, UserSearch, secret_made_by
 from kschedx.changes.detection.users.taken import Part, Taken, labels_of
-from kschedx.changes.verdicts.origin import RiskOrigin, SuspectField
+from kschedx.changes.verdicts.origin import ABOUT_USED, RiskOrigin, SuspectField
 from kschedx.model.api.object_references import ObjectReference
 from kschedx.model.snapshot.admission.requirements import DATA_FIELDS
 
@@ -137,7 +137,7 @@ def _describe_need(taken: Taken, target: Identity, uses: Sequence[Use]) -> Need:
             fields = (SuspectField(("metadata", "labels", detail)),)
     if taken.part in (Part.CONTENT, Part.VALUE):
         fields = tuple(SuspectField((field, detail)) for field in DATA_FIELDS if detail)
-    about = " ".join(filter(None, ("used", taken.part.name.lower(), detail)))
+    about = " ".join(filter(None, (ABOUT_USED, taken.part.name.lower(), detail)))
     origin = RiskOrigin(taken.change.name, clause, cause, suspect_fields=fields, about=about)
     return Need(origin, is_certain)
 
@@ -153,7 +153,7 @@ def _needs_of_made_secret(taken: Taken, maker: Identity, search: UserSearch) -> 
         clause = f"{describe_users(users)} may lose {secret}"
         cause = f"the change deletes {maker}, which makes and renews it"
         yield Need(
-            RiskOrigin(taken.change.name, clause, cause, about="used secret"),
+            RiskOrigin(taken.change.name, clause, cause, about=f"{ABOUT_USED} secret"),
             is_certain=False,
             users=users,
         )

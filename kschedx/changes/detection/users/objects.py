@@ -4,15 +4,15 @@ They are those of the input, of the change itself, and of the lists that a live 
 snapshot answers. Pods and workloads are left to `search.py`, which reads them by namespace.
 """
 
+from collections import defaultdict
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from functools import cached_property
 from typing import Final, NamedTuple
 
-from kschedx.base.nested_values import text_at
+from kschedx.base.nested_values import items_at, text_at
 from kschedx.base.record import Record
 from kschedx.changes.detection.net_changes import NetChange, document_of
 from kschedx.model.api.object_references import group_of
-from kschedx.model.api.pod import Pod
 from kschedx.model.api.schema import Value
 from kschedx.model.api.served_kinds import is_namespaced
 from kschedx.model.api.workloads.revision import Revision
@@ -88,11 +88,26 @@ class ObjectsAfter(Record, dict=True):
                 documents[self.identity_in(change)] = change.after.document
         return documents
 
+    @cached_property
+    def dependents(self) -> Mapping[tuple[str, str], Sequence[Identity]]:
+        """The remaining objects by the kind and the name of each of their owners."""
+        owned = defaultdict[tuple[str, str], list[Identity]](list)
+        for identity, document in self.remaining.items():
+            for owner in items_at(document, "metadata.ownerReferences"):
+                owned[text_at(owner, "kind"), text_at(owner, "name")].append(identity)
+        return dict(owned)
+
     def _stored_documents(self) -> Iterator[Value]:
-        for kind, items in self.cluster.objects.items():
-            is_searched = not issubclass(kind, Pod | PodOwner | Revision) and items
-            if is_searched and BY_TYPE[kind].is_kept_whole:
-                yield from (document_of(item, self.cluster) for item in items.values())
+        namespaces = {name.namespace for name in self.changes}
+        for kind_type, items in self.cluster.objects.items():
+            kind = BY_TYPE[kind_type] if items else None
+            if kind is None or not kind.is_kept_whole or issubclass(kind_type, PodOwner | Revision):
+                continue
+            # These name only objects of their own namespace, or of none.
+            is_local = kind.namespaced and not (kind.is_custom or kind.is_link_end)
+            for item in items.values():
+                if not is_local or "" in namespaces or item.namespace in namespaces:
+                    yield document_of(item, self.cluster)
         yield from filter(None, self._untyped_documents())
         for objects in self._lists.values():
             yield from () if isinstance(objects, Unknown) else objects
