@@ -2,7 +2,8 @@
 
 A risk is a harm that a change would do, a doubt is something that could not be checked, and "issue"
 means either. For example, `--accept held` accepts every rollout that a setting holds. A serious
-risk must be accepted for each object, as in `--accept loss=Deployment/shop/web`.
+risk must be accepted for each object, as in `--accept loss=Deployment/shop/web`. The value
+`loss=priorityclass/NAME` is of another sort: it makes the pods of that class expendable.
 """
 
 from collections.abc import Sequence
@@ -13,9 +14,19 @@ from kschedx.base.record import Record
 from kschedx.base.similar import closest_names, did_you_mean
 from kschedx.base.words import kind_spellings
 from kschedx.changes.verdicts.assessment import Assessment
-from kschedx.changes.verdicts.risk import Doubt, DoubtCode, Issue, RiskCode, RiskTopic, Verdict
+from kschedx.changes.verdicts.risk import (
+    Doubt,
+    DoubtCode,
+    Issue,
+    Risk,
+    RiskCode,
+    RiskTopic,
+    Verdict,
+)
+from kschedx.model.api.scheduling import PriorityClass
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.snapshot.kinds import find_kind
+from kschedx.replay.simulate.events import Disruption
 
 _CODES: Final = (*(code for code in RiskCode if code is not RiskCode.REFUSED), *DoubtCode)
 """The codes that can be accepted."""
@@ -58,6 +69,14 @@ class Acceptance(Record):
             raise error("no-such-code", f"{place}: {problem}", hint=hint)
         kind, *namespace, object_name = parts
         return cls(code, ObjectName(kind, namespace[0] if namespace else "", object_name))
+
+    @property
+    def expendable_class(self) -> str:
+        """The PriorityClass whose pods this value makes expendable; empty if it names none."""
+        if self.code != RiskCode.LOSS or self.object is None:
+            return ""
+        name = self.object.name
+        return name if self.matches_object(ObjectName(PriorityClass.kind_name, "", name)) else ""
 
     def matches_object(self, name: ObjectName) -> bool:
         """Return whether this value names the object. A value without an object names none."""
@@ -118,6 +137,17 @@ def accept_values_for(issues: Sequence[Issue]) -> list[str]:
         value for issue in filter(_needs_object, issues) for value in _values_by_object(issue)
     )
     return list(dict.fromkeys(serious) | mild_values)
+
+
+def lowest_preempted_class(issues: Sequence[Issue]) -> str:
+    """Return the class of the lowest pods whose preemption is among the risks; "" if none is."""
+    victims = (
+        (issue.priority or 0, effect.priority_class)
+        for issue in issues
+        if isinstance(issue, Risk) and (effect := issue.effect) and effect.is_bystander
+        if Disruption.PREEMPTED in effect.disruptions
+    )
+    return min(victims, default=(0, ""))[1]
 
 
 def _needs_object(issue: Issue) -> bool:

@@ -17,8 +17,15 @@ from kschedx.base.record import Record, replace
 from kschedx.base.words import format_count, join_all, printable
 from kschedx.changes.verdicts.assessment import Assessment
 from kschedx.changes.verdicts.risk import ChangeOutcome, Issue, RiskCode, Verdict
-from kschedx.findings.accept import Acceptance, accept_values_for, is_accepted, without_accepted
+from kschedx.findings.accept import (
+    Acceptance,
+    accept_values_for,
+    is_accepted,
+    lowest_preempted_class,
+    without_accepted,
+)
 from kschedx.findings.rules import is_stuck_or_unsafe
+from kschedx.model.api.scheduling import EXPENDABLE_ANNOTATION
 
 
 class FailOn(StrEnum):
@@ -78,6 +85,11 @@ class Strictness(Record):
         """Return a copy with further values of --accept."""
         return replace(self, accepted=(*self.accepted, *more))
 
+    @property
+    def expendable_classes(self) -> frozenset[str]:
+        """The PriorityClasses that `--accept loss=priorityclass/NAME` makes expendable."""
+        return frozenset(filter(None, (value.expendable_class for value in self.accepted)))
+
     def fails(
         self, *, is_error: bool, is_warning: bool = False, harms: bool, assessment: Assessment
     ) -> bool:
@@ -127,7 +139,8 @@ class Strictness(Record):
         can_be_meant = unaccepted.verdict is Verdict.UNSAFE or may_be_stuck_by_link
         if not can_be_meant and (is_mistake or not is_mild):
             return
-        values = accept_values_for(self._issues_to_accept(unaccepted))
+        issues = self._issues_to_accept(unaccepted)
+        values = accept_values_for(issues)
         options = shlex.join(
             word for value in values[:_MAX_VALUES_IN_HINT] for word in ("--accept", value)
         )
@@ -135,6 +148,12 @@ class Strictness(Record):
             options += f", and likewise for {format_count(more, 'more object')} that -o json lists"
         if values:
             yield printable(f"hint: if that is intended, add {options}")
+        if (name := lowest_preempted_class(issues)) and name not in self.expendable_classes:
+            option = shlex.join(("--accept", f"loss=priorityclass/{name}"))
+            yield printable(
+                f"hint: if pods of the class {name} are meant to be preempted, add {option}, "
+                f"or annotate the class with {EXPENDABLE_ANNOTATION}=true"
+            )
 
     def _issues_to_accept(self, failing: Assessment) -> Sequence[Issue]:
         """Return the issues that make the command fail, out of an assessment that does so."""

@@ -54,7 +54,9 @@ def stricter_settings(base: CheckSettings, own: CheckSettings) -> CheckSettings:
         harm=old.harm or new.harm,
         risk=old.risk or new.risk,
         unsafe=old.unsafe or new.unsafe,
-        accepted=tuple(value for value in new.accepted if value.object or value in old.accepted),
+        accepted=tuple(
+            value for value in new.accepted if not _why_value_waits(value) or value in old.accepted
+        ),
     )
     kept = (entry for entry in own.exclusions.entries if entry in base.exclusions.entries)
     return replace(
@@ -76,8 +78,15 @@ def milder_settings(base: CheckSettings, own: CheckSettings, file: str) -> Itera
         yield SettingChange(file, action, counts=False)
     for value in dict.fromkeys(own.fail_on.accepted):
         if value not in base.fail_on.accepted:
-            reason = "" if value.object else "it names no object"
+            reason = _why_value_waits(value)
             yield SettingChange(file, f"accepts {_as_written(value)}", not reason, reason)
+
+
+def _why_value_waits(value: Acceptance) -> str:
+    """Return why a new value of `accept` does not count; empty if it counts."""
+    if value.expendable_class:
+        return "it covers all workloads of the class"
+    return "" if value.object else "it names no object"
 
 
 def _milder_for_all_objects(base: CheckSettings, own: CheckSettings) -> Iterator[str]:

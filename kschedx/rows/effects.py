@@ -52,6 +52,7 @@ _HARMS: Final[Mapping[tuple[str, str], Callable[[Effect], object]]] = {
 
 A workload counts under the first kind that applies.
 """
+_EXPENDABLE_WORDING: Final = "may lose expendable pods", "may lose expendable pods"
 _DIP_WORDING: Final = "has fewer Ready pods for {dip}", "have fewer Ready pods for up to {dip}"
 """The words, as (singular, plural), for workloads whose only harm is a temporary dip."""
 
@@ -82,9 +83,17 @@ class EffectTable(Record):
 def has_table(effects: Sequence[Effect]) -> bool:
     """Return whether the answer shows the table without --details: if a bystander is harmed.
 
-    For the subject alone, a sentence is enough.
+    It also does if expendable pods give up their room. For the subject alone, a sentence is enough.
     """
-    return any(effect.is_serious and effect.is_bystander for effect in effects)
+    return any(
+        (effect.is_serious and effect.is_bystander) or _gives_up_room(effect) for effect in effects
+    )
+
+
+def _gives_up_room(effect: Effect) -> bool:
+    """Return whether a workload's expendable pods suffer what would be a risk for other pods."""
+    suffers = effect.ends_with_fewer_pods or effect.has_outage or bool(effect.broken_budgets)
+    return effect.gives_way and (suffers or Disruption.PREEMPTED in effect.disruptions)
 
 
 def effect_table(
@@ -104,7 +113,11 @@ def effect_table(
     if not risks and len(effects) == len(subjects) <= 1:
         return EffectTable()
     at_risk = [effect for effect in effects if effect.owner in risks]
-    shown = [*at_risk, *subjects][:_MAX_LINES] if at_risk else []
+    # Nothing but the table says what becomes of expendable pods.
+    giving_way = [
+        effect for effect in effects if _gives_up_room(effect) and effect.owner not in risks
+    ]
+    shown = [*at_risk, *subjects, *giving_way][:_MAX_LINES] if at_risk or giving_way else []
     hidden = [effect for effect in effects if effect not in shown]
 
     name_counts = Counter(map(_name, effects))
@@ -139,7 +152,13 @@ def _note(effect: Effect, risk_notes: Sequence[str] = ()) -> str:
     """Return the note beside a workload: its `risk_notes`, or else what has stopped its pods."""
     notes = list(filter(None, risk_notes))
     if not notes:
-        notes.append(join_all([_DISRUPTIONS[disruption] for disruption in effect.disruptions]))
+        stopped = join_all([_DISRUPTIONS[disruption] for disruption in effect.disruptions])
+        if effect.gives_way:
+            notes += "expendable", stopped if effect.evicted.min else f"may be {stopped}"
+            if effect.failure_reason:
+                notes.append("fails" if effect.always_ends_with_fewer_pods else "may fail")
+        else:
+            notes.append(stopped)
         if effect.broken_budgets:
             notes.append("below its budget")
     if effect.not_checked:
@@ -154,9 +173,11 @@ def _summarize_hidden(hidden: Sequence[Effect], at_risk: Container[Owner]) -> It
         if effect.owner in at_risk:
             first_match = next(wording for wording, applies in _HARMS.items() if applies(effect))
             by_harm.setdefault(first_match, []).append(effect)
+        elif _gives_up_room(effect):
+            by_harm.setdefault(_EXPENDABLE_WORDING, []).append(effect)
         elif _only_dips(effect):
             by_harm.setdefault(_DIP_WORDING, []).append(effect)
-    for wording in (*_HARMS, _DIP_WORDING):
+    for wording in (*_HARMS, _EXPENDABLE_WORDING, _DIP_WORDING):
         if wording not in by_harm:
             continue
         affected = by_harm[wording]

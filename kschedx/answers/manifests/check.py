@@ -64,6 +64,10 @@ from kschedx.input.files.manifests import Manifests
 from kschedx.model.api.node import Node
 from kschedx.model.api.optional import QUEUE_LABEL
 from kschedx.model.cluster.wording.references import ObjectName
+from kschedx.model.cluster.workloads.expendable import (
+    expendable_class_names,
+    with_expendable_classes,
+)
 from kschedx.model.snapshot.snapshot import Snapshot, Source
 from kschedx.output.reports.check import Checked, CheckReport
 from kschedx.replay.apiserver.evidence import evidence_for
@@ -91,6 +95,8 @@ def check_cluster(  # noqa: PLR0913
     configuration cannot be read.
     """
     settings = settings or CheckSettings()
+    in_base = expendable_class_names(change.base.items if change.base else ())
+    snapshot = with_expendable_classes(snapshot, (*settings.fail_on.expendable_classes, *in_base))
     check_apply = partial(_check_apply, snapshot, setup, settings, accepted, with_fixes=with_fixes)
     result = check_apply(change)
     for hook in change.manifests.earlier_hooks:

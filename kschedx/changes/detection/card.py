@@ -17,7 +17,7 @@ from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.scenarios.drain.failing_workloads import already_failing_workloads
 from kschedx.changes.scenarios.summary import OTHER_ORDER_ROW, Summary, already_failing_rows
 from kschedx.changes.verdicts.origin import ABOUT_ADMISSION
-from kschedx.changes.verdicts.risk import DRAIN, RiskCode, origin_of
+from kschedx.changes.verdicts.risk import DRAIN, RiskCode, origin_of, worst_risks_first
 from kschedx.model.api.core import Service
 from kschedx.model.cluster.workloads.ownership import Owner, pods_by_owner
 from kschedx.model.snapshot.snapshot import Snapshot
@@ -34,7 +34,7 @@ def main_summary(result: ChangeResult) -> Summary | None:
     summaries = result.summaries
     risks = [risk for part in summaries for risk in result.risks_of(part)]
     if risks:
-        worst = min(risks, key=lambda risk: risk.sort_key)
+        worst = worst_risks_first(risks)[0]
         return summaries[worst.change_part]
     if len(summaries) == 1:
         return next(iter(summaries.values()))

@@ -30,6 +30,7 @@ def with_other_times(run: Simulated, effects: Effects) -> tuple[Simulated, Effec
     if any(
         effect.ends_with_fewer_pods or (effect.is_serious and effect.before > 1)
         for effect in effects
+        if not effect.gives_way
     ):
         return None  # the change is unsafe already
     if (scenario := run.scenario.with_other_times()) is None:
@@ -51,5 +52,7 @@ def _has_recovered_in_time(effect: Effect) -> bool:
     """Return whether a workload may have escaped harm only because its pods came back in time."""
     # More pods were stopped than were ever missing at once, so some were replaced in between.
     replaced_in_between = effect.evicted.max > effect.before - effect.lowest.min
-    is_disrupted_harmlessly = bool(effect.disruptions) and not effect.is_serious
+    is_disrupted_harmlessly = bool(effect.disruptions) and not (
+        effect.is_serious or effect.gives_way
+    )
     return is_disrupted_harmlessly and (replaced_in_between or effect.is_change_target)

@@ -122,7 +122,7 @@ class SimulatedFailure(Record, dict=True):
         return [
             effect
             for effect in self.effects
-            if effect.ends_with_no_ready_pod and not effect.not_checked
+            if effect.ends_with_no_ready_pod and not (effect.not_checked or effect.gives_way)
         ]
 
     @cached_property

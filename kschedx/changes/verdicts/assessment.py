@@ -35,6 +35,7 @@ from kschedx.changes.verdicts.risk import (
     RiskCode,
     RiskKey,
     Verdict,
+    worst_risks_first,
 )
 from kschedx.changes.verdicts.room import describe_clear_namespaces, with_places_joined
 from kschedx.changes.verdicts.same_risk import (
@@ -101,7 +102,7 @@ class Assessment(Record):
         listed_keys = {doubt.key for doubt in by_message.values()}
         unlisted = tuple(doubt for key, doubt in distinct_doubts.items() if key not in listed_keys)
         return cls(
-            tuple(by_key.values()),
+            tuple(worst_risks_first(by_key.values())),
             tuple(by_message.values()),
             unlisted_doubts=unlisted,
             unlisted_refusals=tuple(further_refusals),

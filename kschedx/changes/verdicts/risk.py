@@ -5,7 +5,7 @@ Ready pod", and the worst risk gives the `Verdict`. Either one may have an origi
 the object written by the change that causes it, at which `kschedx check` points.
 """
 
-from collections.abc import Hashable, Sequence
+from collections.abc import Hashable, Iterable, Sequence
 from enum import Enum, StrEnum, auto
 from typing import Any, Final, NamedTuple, Self
 
@@ -292,6 +292,8 @@ class Risk(Record):
     """The remark at the end of that line of the table, such as "down for about 5m"."""
     sort_weight: tuple[int, ...] = ()
     """A sort key. Among risks with the same code, the one with the greater weight comes first."""
+    priority: int | None = None
+    """The priority of the workload's pods; None if there is no workload, or it has no pods."""
     rows: tuple[Row, ...] = ()
     """Labelled lines with the facts behind `cause`. The answer shows those of the worst risk."""
     script_line: int = 0
@@ -410,7 +412,7 @@ class Risk(Record):
 
     @property
     def sort_key(self) -> tuple[object, ...]:
-        """The sort key that puts the worst risk first."""
+        """The sort key that puts the worst risk first, whatever the workloads' priorities."""
         heaviest_first = tuple(-weight for weight in self.sort_weight)
         return (
             self.verdict.rank,
@@ -492,6 +494,26 @@ class Doubt(Record):
 Issue = Risk | Doubt
 Obstacle = tuple[RiskTopic, RiskOrigin]
 """A problem of an object that the change writes, before it is turned into a `Risk`."""
+
+
+def worst_risks_first(risks: Iterable[Risk]) -> list[Risk]:
+    """Sort risks by `sort_key`, and then those of one verdict by the priority of their workloads.
+
+    A risk without a priority, such as the loss of the control plane, keeps its place. So do a
+    refusal and a loss of data, which no priority makes milder.
+    """
+    ordered = sorted(risks, key=lambda risk: risk.sort_key)
+    places_by_rank: dict[tuple[Verdict, bool], list[int]] = {}
+    for place, risk in enumerate(ordered):
+        if risk.priority is not None and risk.code not in (RiskCode.REFUSED, RiskCode.DATA_LOSS):
+            # An answer must not say "may get stuck" of a change that certainly does.
+            is_certainly_stuck = risk.verdict is Verdict.STUCK and risk.is_certain
+            places_by_rank.setdefault((risk.verdict, is_certainly_stuck), []).append(place)
+    for places in places_by_rank.values():
+        peers = sorted((ordered[place] for place in places), key=lambda risk: -(risk.priority or 0))
+        for place, risk in zip(places, peers, strict=True):
+            ordered[place] = risk
+    return ordered
 
 
 def subject_of_origin(topic: RiskTopic, origin: RiskOrigin) -> RiskSubject:

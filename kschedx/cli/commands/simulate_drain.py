@@ -152,7 +152,13 @@ def simulate_drain(
     report_output.validate(no_fixes=no_fixes)
     timeout_seconds = parse_duration_option(timeout) or 0
     timing = parse_timing(stop_seconds, start_seconds)
-    snapshot, setup = read_cluster_and_setup(sources, display, autoscaler, namespace=namespace)
+    snapshot, setup = read_cluster_and_setup(
+        sources,
+        display,
+        autoscaler,
+        namespace=namespace,
+        expendable_classes=report_output.strictness.expendable_classes,
+    )
     from kschedx.answers.nodes.drain import DrainPlan
     from kschedx.changes.scenarios.drain.kubectl import DrainOptions
     from kschedx.model.api.selectors import EVERYTHING, parse_selector_text

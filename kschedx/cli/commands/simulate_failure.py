@@ -103,7 +103,13 @@ def simulate_failure(
     )
     report_output.validate(no_fixes=no_fixes)
     timing = parse_timing(stop_seconds, start_seconds)
-    snapshot, setup = read_cluster_and_setup(sources, display, autoscaler, namespace=namespace)
+    snapshot, setup = read_cluster_and_setup(
+        sources,
+        display,
+        autoscaler,
+        namespace=namespace,
+        expendable_classes=report_output.strictness.expendable_classes,
+    )
     from kschedx.answers.nodes import failure
     from kschedx.answers.nodes.each_node import CaseRunner
     from kschedx.cli.processes import map_in_processes

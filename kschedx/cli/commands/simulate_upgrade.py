@@ -277,6 +277,7 @@ def simulate_upgrade(
         need=RequiredInput.CHANGE,
         live=live,
         writes=bool(to),
+        expendable_classes=report_output.strictness.expendable_classes,
     )
     from kschedx.answers.rollouts.upgrade import UpgradeOptions
     from kschedx.answers.rollouts.upgrade_list import simulate_all
@@ -374,7 +375,11 @@ def _find_maximum(
     Write the report, and return the exit code.
     """
     snapshot, setup = read_cluster_and_setup(
-        sources, output.display, autoscaler, namespace=namespace
+        sources,
+        output.display,
+        autoscaler,
+        namespace=namespace,
+        expendable_classes=output.strictness.expendable_classes,
     )
     from kschedx.answers.rollouts.maximum import find_maximum
     from kschedx.answers.rollouts.upgrade import UpgradeOptions
@@ -420,7 +425,9 @@ def _upgrade_nodes(
     selectors = list(map(parse_selector_text, upgrade.nodes))
     allocatable_changes = _parse_allocatable_changes(upgrade.allocatable or "")
     surge = None if upgrade.surge is None else _parse_surge(upgrade.surge)
-    snapshot, setup = read_cluster_and_setup(sources, output.display, autoscaler)
+    snapshot, setup = read_cluster_and_setup(
+        sources, output.display, autoscaler, expendable_classes=output.strictness.expendable_classes
+    )
     matches = (name for selector in selectors for name in selected_nodes(snapshot, selector))
     node_names = tuple(dict.fromkeys(matches))
     cloud = upgrade.like.value if upgrade.like is not None else ""

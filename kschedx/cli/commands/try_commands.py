@@ -139,6 +139,7 @@ def try_commands(
         need=RequiredInput.CHANGE,
         live=live,
         writes=True,
+        expendable_classes=report_output.strictness.expendable_classes,
     )
     from kschedx.answers.any_change.written_objects import requests_of_script
     from kschedx.base.record import replace

@@ -76,6 +76,7 @@ def read_cluster_and_setup(
     preemptor: str = "",
     writes: bool = False,
     assumed: Snapshot | None = None,
+    expendable_classes: Iterable[str] = (),
     on_raw: Callable[[Snapshot], None] = lambda _: None,
 ) -> tuple[Snapshot, Setup]:
     """Read the cluster and set up its schedulers. Print the snapshot's notes to stderr.
@@ -102,6 +103,7 @@ def read_cluster_and_setup(
         writes: Whether the command simulates applying manifests. These may be of any kind, so the
             files' objects of kinds that kschedx has no type for are kept for comparison.
         assumed: An invented cluster to use instead of reading one, for --no-cluster.
+        expendable_classes: The PriorityClasses that --accept makes expendable.
         on_raw: Called with the snapshot before defaults and admission are applied, which is what
             `apply_what_if_changes` needs.
 
@@ -111,6 +113,7 @@ def read_cluster_and_setup(
     from kschedx.base.record import replace
     from kschedx.input.files.load import read_files
     from kschedx.model.api.pod import Pod
+    from kschedx.model.cluster.workloads.expendable import with_expendable_classes
     from kschedx.model.snapshot.kinds import OPERATOR_KINDS, find_kind, parse_object_name
     from kschedx.replay.apiserver.with_without import apply_with_without
 
@@ -159,7 +162,7 @@ def read_cluster_and_setup(
             with_operators=with_operators,
             listener=head_start if with_head_start else None,
         )
-    base = with_required_kinds(base, need)
+    base = with_expendable_classes(with_required_kinds(base, need), expendable_classes)
 
     # `base` is the cluster as it was read, and `what_if` is that after --with and --without.
     with file_progress_bar(added_files, display) as on_read:

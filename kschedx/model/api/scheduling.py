@@ -6,6 +6,8 @@ classes for gangs have the prefix "Kube", because Volcano and Kueue have kinds o
 Upstream: api/scheduling/v1, api/node/v1 (v1.35.4); for gangs, api/scheduling (v1alpha1 on).
 """
 
+from typing import Final
+
 from kschedx.model.api.meta import Condition, Object, StringMap, Struct
 from kschedx.model.api.numbers import Int32
 from kschedx.model.api.pod import ResourceList, Toleration
@@ -16,10 +18,18 @@ SYSTEM_PRIORITIES = {"system-node-critical": 2000001000, "system-cluster-critica
 """The values of the two PriorityClasses that every cluster has."""
 
 
+EXPENDABLE_ANNOTATION: Final = "kschedx.io/expendable"
+"""With the value "true", says that the pods of a PriorityClass are meant to be preempted."""
+
+
 class PriorityClass(Object, frozen=True, kw_only=True):
     value: Int32 = 0
     global_default: bool = False
     preemption_policy: str | None = None
+
+    @property
+    def is_expendable(self) -> bool:
+        return self.metadata.annotations.get(EXPENDABLE_ANNOTATION) == "true"
 
 
 class Overhead(Struct, frozen=True):

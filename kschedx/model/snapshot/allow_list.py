@@ -28,6 +28,7 @@ from kschedx.model.api.optional import (
 )
 from kschedx.model.api.pod import PodCondition
 from kschedx.model.api.quantity import is_quantity
+from kschedx.model.api.scheduling import EXPENDABLE_ANNOTATION
 from kschedx.model.api.vertical_autoscaler import STARTUP_BOOST, VPA_UPDATES, VpaUpdates
 from kschedx.model.api.webhooks import ValidatingPolicySpec
 from kschedx.model.api.workloads.argo_rollout import SCALE_DOWN_DEADLINE
@@ -334,6 +335,7 @@ ANNOTATIONS: Final[Mapping[str, TextCategory]] = {
     "deployment.kubernetes.io/revision": TextCategory.NUMBER,
     DO_NOT_DISRUPT: TextCategory.DURATION,
     SAFE_TO_EVICT: TextCategory.WORD,
+    EXPENDABLE_ANNOTATION: TextCategory.WORD,
     "kubectl.kubernetes.io/restartedAt": TextCategory.TIME,
     "kubernetes.io/config.mirror": TextCategory.PRESENCE,
     "cronjob.kubernetes.io/instantiate": TextCategory.PRESENCE,

@@ -205,6 +205,8 @@ class Snapshot(Record):
     """The files of --definitions. Not saved."""
     nearby_definitions: DefinitionFiles = NO_DEFINITION_FILES
     """The files of the checked repository, whose definitions may be installed. Not saved."""
+    expendable_classes: frozenset[str] = frozenset()
+    """The PriorityClasses that --accept or the base of a change makes expendable. Not saved."""
     context_namespace: str | None = None
     """The default namespace of the kubeconfig context, if the snapshot is of a live cluster.
 

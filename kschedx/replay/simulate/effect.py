@@ -3,7 +3,8 @@
 An `Effect` says, for example, that a drain takes a Deployment from 3 Ready pods down to 1, and that
 it ends with 2. All judgements of harm to pods are based on effects. Kubernetes leaves the order of
 many events open, so a change is simulated in several orders, and the numbers become ranges. A
-bystander is a workload that loses pods to a change that is not about it.
+bystander is a workload that loses pods to a change that is not about it. If those pods are
+expendable, the workload "gives way" instead, which is no harm.
 """
 
 from __future__ import annotations
@@ -96,6 +97,10 @@ class Effect(Record):
     """Whether the change is meant to change this workload, as a rollout does."""
     is_expected_by_operator: bool = False
     """Whether its operator expects the loss, such as that of one disk of a storage cluster."""
+    is_expendable: bool = False
+    """Whether its pods are expendable, and suffer no more than to be stopped and lack a node."""
+    priority_class: str = ""
+    """The PriorityClass of all its pods before the change; empty if they share none."""
     down_seconds: int = 0
     """The longest total time without a Ready pod, not counting an outage that never ends."""
     dip_seconds: int = 0
@@ -144,11 +149,20 @@ class Effect(Record):
         return self.has_ready_pod_drop and not self.lowest.min
 
     @property
+    def gives_way(self) -> bool:
+        """Whether expendable pods give up their room to a change that is not about them."""
+        is_meant = self.is_change_target or Disruption.DELETED in self.disruptions
+        return self.is_expendable and bool(self.disruptions) and not is_meant
+
+    @property
+    def is_tolerated(self) -> bool:
+        """Whether the workload's loss of pods is meant to happen, and so is no harm."""
+        return self.is_expected_by_operator or self.gives_way
+
+    @property
     def is_bystander(self) -> bool:
-        """Whether the workload loses pods to a change that is not about it."""
-        return bool(self.disruptions) and not (
-            self.is_change_target or self.is_expected_by_operator
-        )
+        """Whether the workload loses pods that count to a change that is not about it."""
+        return bool(self.disruptions) and not (self.is_change_target or self.is_tolerated)
 
     @property
     def is_harmed(self) -> bool:
@@ -159,7 +173,7 @@ class Effect(Record):
     def is_serious(self) -> bool:
         """Whether the workload ends with fewer pods, has an outage, or violates its budget."""
         suffers = self.ends_with_fewer_pods or self.has_outage or bool(self.broken_budgets)
-        return suffers and not self.is_expected_by_operator
+        return suffers and not self.is_tolerated
 
     def without_recovery(self, why: str) -> Effect:
         """Return this effect for the case that the workload's new pods may not become Ready.
@@ -258,6 +272,7 @@ def _combine_for_workload(effects: Sequence[Effect], order_count: int) -> Effect
         # `max` picks one reason that is not empty, if there is any.
         not_checked=max(effect.not_checked for effect in effects),
         failure_reason=max(effect.failure_reason for effect in effects),
+        is_expendable=all(effect.is_expendable for effect in effects),
         unplaced_count=max(effect.unplaced_count for effect in effects),
         down_seconds=max(effect.down_seconds for effect in effects),
         dip_seconds=max(effect.dip_seconds for effect in effects),

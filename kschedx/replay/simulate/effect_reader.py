@@ -15,11 +15,12 @@ from functools import cached_property
 from itertools import pairwise
 from typing import Final, Self
 
-from kschedx.base.record import Record
+from kschedx.base.record import Record, replace
 from kschedx.model.api.policy import PodDisruptionBudget
 from kschedx.model.cluster.clock import Seconds
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.cluster.workloads.budgets import budget_health
+from kschedx.model.cluster.workloads.expendable import is_expendable
 from kschedx.model.cluster.workloads.operators import operator_of
 from kschedx.model.cluster.workloads.ownership import Owner, is_one_per_node, workload_kind
 from kschedx.model.cluster.workloads.pod_workload import workload_kind_and_name
@@ -64,6 +65,12 @@ class WorkloadPods(Record, dict=True):
     @cached_property
     def count_with_node(self) -> int:
         return sum(bool(live.node) for live in self.active)
+
+    @cached_property
+    def priority_class(self) -> str:
+        """The PriorityClass of all the pods; empty if they share none."""
+        names = {live.pod.spec.priority_class_name for live in self.active}
+        return names.pop() if len(names) == 1 else ""
 
 
 class EffectReader(Record, dict=True):
@@ -197,16 +204,35 @@ class EffectReader(Record, dict=True):
             not_checked=doubt,
             unplaced_count=unplaced,
             is_change_target=is_subject,
+            priority_class=before.priority_class,
             down_seconds=_seconds_below(min(ready_before, 1), timeline),
             dip_seconds=_seconds_below(min(ready_before, wanted), timeline),
             failure_reason=why_workload_failed(world, owner) if stops else "",
         )
         obstacle = world.starts.doubts.get(owner)
-        return (
-            effect.without_recovery(obstacle.clause)
-            if obstacle and effect.has_ready_pod_drop
-            else effect
-        )
+        if obstacle and effect.has_ready_pod_drop:
+            effect = effect.without_recovery(obstacle.clause)
+        # A pod that is created during the change may have another class than those before it.
+        pods = [live.pod for live in (*pods_before, *(event.pod for event in stops))]
+        if pods and all(is_expendable(pod, self.before.snapshot) for pod in pods):
+            return replace(effect, is_expendable=self._only_lacks_room(effect))
+        return effect
+
+    def _only_lacks_room(self, effect: Effect) -> bool:
+        """Return whether the pods that a workload lacks in the end were preempted or are Pending.
+
+        That is not so if a replacement is refused or cannot start, or if a drain ends a pod for
+        good.
+        """
+        owner = effect.owner
+        if not effect.ends_with_fewer_pods:
+            return True
+        if effect.failure_reason or not self.world.simulates(owner):
+            return effect.disruptions == (Disruption.PREEMPTED,)
+        pods = active_pods_of(owner, self.world.store)
+        new_pods = (live for live in pods if not self.before.has_pod(live))
+        fails_on_node = any(live.node and not live.ready for live in new_pods)
+        return not fails_on_node and any(not live.node for live in pods)
 
     def _count_with_node_after(self, owner: Owner) -> int:
         """Return how many of the workload's active pods have a node in the end."""

@@ -493,6 +493,7 @@ def with_moves(
             wanted=max(effect.wanted, effect.before),
             evicted=Range.of(len(moves[effect.owner])),
             disruptions=(Disruption.EVICTED,),
+            is_expendable=False,
         )
         if effect.owner in moves and not effect.disruptions
         else effect
@@ -530,4 +531,5 @@ def _effect_with_move(
         effect.dropping_to(max(0, ready - 1)),  # the pods are moved one at a time
         evicted=Range(effect.evicted.min + count, effect.evicted.max + count),
         disruptions=(Disruption.EVICTED, *effect.disruptions),
+        is_expendable=False,  # a fix that stops these pods itself is a change of their workload
     )

@@ -43,7 +43,8 @@ def may_vary(effects: Effects) -> bool:
 
     That is so if their pods are preempted, or if several of them compete for too little room.
     """
-    bystanders = [effect for effect in effects if effect.is_bystander]
+    # Where one order hits only expendable pods, another may hit others.
+    bystanders = [effect for effect in effects if effect.is_bystander or effect.gives_way]
     is_preempted = any(Disruption.PREEMPTED in effect.disruptions for effect in bystanders)
     compete_for_room = len(bystanders) > 1 and any(effect.unplaced_count for effect in bystanders)
     return is_preempted or compete_for_room
@@ -106,7 +107,9 @@ def _samples_to_settle(effects: Effects, first: Result) -> int:
     A rare order of several preemptions may take the remaining pods of a victim that stays short.
     That is looked for as long as in the search for victims, so that `kschedx preempt` agrees.
     """
-    may_lose_more = any(effect.is_harmed and effect.lowest.min for effect in effects)
+    may_lose_more = any(
+        (effect.is_harmed and effect.lowest.min) or effect.gives_way for effect in effects
+    )
     if may_lose_more and first.world.evictions.total() > 1:
         return chance.SAMPLES_WITHOUT_CHANGE
     return _SAMPLES_WITHOUT_CHANGE

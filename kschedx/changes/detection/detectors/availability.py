@@ -7,7 +7,8 @@ outage "Deployment shop/web would have no Ready pod for about 30s". A "loss" is 
 
 An effect `is_change_target` if the change is meant to alter its workload, and `is_bystander` if the
 workload loses pods to a change that is not about it. It `is_expected_by_operator` if an operator
-expects the loss. Its `disruptions` are what has stopped its pods, such as an eviction.
+expects the loss, and `gives_way` if its pods are expendable. Its `disruptions` are what has stopped
+its pods, such as an eviction.
 """
 
 import sys
@@ -18,13 +19,20 @@ from typing import Final
 from kschedx.base.record import Record, replace
 from kschedx.base.words import format_count, format_range, inflect, join_few_names, noun_and_names
 from kschedx.changes.detection.next_restart import importance_of
+from kschedx.changes.detection.priorities import priority_of
 from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.scenarios.missing_pods import (
     has_unknown_roles,
     why_pods_are_missing,
     why_undecided,
 )
-from kschedx.changes.verdicts.risk import ChangeOutcome, Risk, RiskCode, certainty_verb
+from kschedx.changes.verdicts.risk import (
+    ChangeOutcome,
+    Risk,
+    RiskCode,
+    certainty_verb,
+    worst_risks_first,
+)
 from kschedx.changes.verdicts.risk_subject import Aspect, RiskSubject
 from kschedx.input.redact.pseudonyms import split_image
 from kschedx.model.api.core import Namespace
@@ -71,7 +79,7 @@ class _Downtime(Enum):
 def detect(change: ChangeResult) -> Iterator[Risk]:
     """Yield the risks of each workload, and those of the control plane and of webhooks."""
     world = change.world
-    risks = sorted(workload_risks(world, _effects_to_judge(change)), key=lambda risk: risk.sort_key)
+    risks = worst_risks_first(workload_risks(world, _effects_to_judge(change)))
     for position, risk in enumerate(risks):
         # Finding a cause takes a replay of the scheduler, so only the worst risks get one.
         yield explain_loss(risk, change) if position < change.options.max_explained_losses else risk
@@ -216,6 +224,9 @@ class _WorkloadRisks(Record, dict=True):
     def risks(self) -> Iterator[Risk]:
         """Yield the workload's risks, without those that a worse one implies."""
         effect = self.effect
+        if effect.gives_way:
+            yield from self._removal_risks()
+            return
         if self._is_preempted_placeholder:
             yield self._preemption_risk()
             return
@@ -290,6 +301,7 @@ class _WorkloadRisks(Record, dict=True):
             effect=effect,
             effect_note=note,
             sort_weight=weight,
+            priority=priority_of(effect.owner, self.world),
         )
 
     @property

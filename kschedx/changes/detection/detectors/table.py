@@ -49,6 +49,7 @@ from kschedx.changes.detection.detectors import (
     waiting_faults,
 )
 from kschedx.changes.detection.orders import with_targets_and_commands
+from kschedx.changes.detection.priorities import with_priority
 from kschedx.changes.detection.pruning import mark_pruned_workloads
 from kschedx.changes.detection.result import AssessmentOptions, ChangeResult, Detector
 from kschedx.changes.detection.unread_namespaces import with_unread_namespaces
@@ -120,6 +121,7 @@ def find_issues(change: ChangeResult) -> list[Issue]:
     # `issues_of_parts` has the issues of what was simulated separately, such as Helm hooks.
     issues = list(_without_consequences([*issues, *change.issues_of_parts]))
     issues = list(room.without_idle_room(list(_without_idle_doubts(issues))))
+    issues = [with_priority(issue, change.world) for issue in issues]
     if change.before.coverage.covered_namespaces:
         issues = list(with_unread_namespaces(issues, change))
     if not (change.options.lists_obstacles and any(isinstance(each, Risk) for each in issues)):
