@@ -26,7 +26,6 @@ from kschedx.changes.verdicts.risk import (
 from kschedx.model.api.scheduling import PriorityClass
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.snapshot.kinds import find_kind
-from kschedx.replay.simulate.events import Disruption
 
 _CODES: Final = (*(code for code in RiskCode if code is not RiskCode.REFUSED), *DoubtCode)
 """The codes that can be accepted."""
@@ -140,14 +139,12 @@ def accept_values_for(issues: Sequence[Issue]) -> list[str]:
 
 
 def lowest_preempted_class(issues: Sequence[Issue]) -> str:
-    """Return the class of the lowest pods whose preemption is among the risks; "" if none is."""
-    victims = (
-        (issue.priority or 0, effect.priority_class)
-        for issue in issues
-        if isinstance(issue, Risk) and (effect := issue.effect) and effect.is_bystander
-        if Disruption.PREEMPTED in effect.disruptions
-    )
-    return min(victims, default=(0, ""))[1]
+    """Return the lowest PriorityClass if the preemption of its pods is among the risks; else "".
+
+    Only that class may exist to be preempted, so a hint offers no other.
+    """
+    effects = (issue.effect for issue in issues if isinstance(issue, Risk) and issue.effect)
+    return max((effect.lowest_class for effect in effects if effect.is_bystander), default="")
 
 
 def _needs_object(issue: Issue) -> bool:

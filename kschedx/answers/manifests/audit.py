@@ -62,6 +62,7 @@ from kschedx.model.api.workloads.job import CronJob
 from kschedx.model.api.workloads.workload import runs_on_schedule
 from kschedx.model.cluster.status.missing_facts import LACKS_UNNAMED_CONFIG, require_namespace_read
 from kschedx.model.cluster.wording.references import ObjectName
+from kschedx.model.cluster.workloads.expendable import with_expendable_classes
 from kschedx.model.cluster.workloads.ownership import unread_owner, unread_workloads
 from kschedx.model.snapshot.kinds import LINK_END_BY_NAME
 from kschedx.model.snapshot.snapshot import Snapshot
@@ -94,6 +95,7 @@ def audit_cluster(  # noqa: PLR0913
     namespace is unknown, or if the server has failed to list a kind that could show a fault.
     """
     settings = settings or CheckSettings()
+    snapshot = with_expendable_classes(snapshot, settings.fail_on.expendable_classes)
     require_namespace_read(snapshot, scope.namespace)
     require_namespace(snapshot, scope.namespace)
     if scope.objects is None:

@@ -30,7 +30,7 @@ from kschedx.answers.question.needed_configs import (
 from kschedx.answers.question.needed_links import plan_with_link_ends
 from kschedx.answers.question.setup import Setup, control_plane_of
 from kschedx.base.record import replace
-from kschedx.base.words import join_names
+from kschedx.base.words import join_few_names, join_names
 from kschedx.changes.deploy.manifests.plan import ManifestChange
 from kschedx.changes.deploy.manifests.planning import notes_on_unseen_deletions
 from kschedx.changes.deploy.manifests.removals import (
@@ -66,6 +66,7 @@ from kschedx.model.api.optional import QUEUE_LABEL
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.cluster.workloads.expendable import (
     expendable_class_names,
+    has_expendable_pods,
     with_expendable_classes,
 )
 from kschedx.model.snapshot.snapshot import Snapshot, Source
@@ -188,10 +189,29 @@ def _check_apply(  # noqa: PLR0913
         in_base=len(known),
         known=known,
     )
-    all_notes = (*manifests.skipped_notes, *plan.notes(), *limits, *_batch_scheduler_notes(applied))
+    all_notes = (
+        *manifests.skipped_notes,
+        *plan.notes(),
+        *limits,
+        *_batch_scheduler_notes(applied),
+        *_expendable_notes(applied),
+    )
     notes = CheckNotes(all_notes, limits, manifests.skipped_notes, additions)
     findings = tuple(sorted(reported, key=lambda finding: finding.sort_key))
     return CheckResult(findings, accepted_count, apply, notes, accepted_doubts=accepted_doubts)
+
+
+def _expendable_notes(applied: SimulatedApply) -> Iterator[str]:
+    """Yield a note on the expendable pods that give way, since no finding is about them."""
+    if not has_expendable_pods(applied.before):
+        return
+    # Even the rollout of a new image may need room for an extra pod.
+    rolling = tuple(applied.changed_targets)
+    run = replace(applied.scenario, rolling=rolling).simulate() if rolling else applied
+    effects = run.result.effects
+    if names := sorted(str(effect.workload) for effect in effects if effect.gives_way):
+        # This is one order of events, and another may spare them.
+        yield f"expendable pods of {join_few_names(names)} may have to give up their room"
 
 
 def _findings_about(hook: EarlierHook, findings: Sequence[Finding]) -> list[Finding]:

@@ -422,6 +422,7 @@ class _Search(Record, dict=True):
         )
         # A ceiling that is the API server's own limit is a true maximum.
         may_be_higher = (reached_ceiling and completing != self._server_limit) or is_next_unknown
+        harmless_effects = self._report(harmless).effects if harmless else ()
         shows_table = best and not assessment.effect_table(best.effects).is_detail
         return MaximumReport(
             scheduler=self.setup.scheduler.name,
@@ -429,7 +430,7 @@ class _Search(Record, dict=True):
             outcome=outcome,
             assessment=assessment,
             prediction=self._describe_limits(
-                harmless_limit, completing_limit, may_be_higher=may_be_higher
+                harmless_limit, completing_limit, harmless_effects, may_be_higher=may_be_higher
             ),
             rows=fit_rows_to_card(rows),
             effects=best.effects if best else (),
@@ -457,8 +458,19 @@ class _Search(Record, dict=True):
             else f"{text} {self.question.resource}"
         )
 
-    def _describe_limits(self, harmless: Limit, completing: Limit, *, may_be_higher: bool) -> str:
-        """Return the answer's opening words, such as "... can run at most 9 replicas"."""
+    def _describe_limits(
+        self,
+        harmless: Limit,
+        completing: Limit,
+        effects: tuple[Effect, ...],
+        *,
+        may_be_higher: bool,
+    ) -> str:
+        """Return the answer's opening words, such as "... can run at most 9 replicas".
+
+        `effects` are those of the `harmless` maximum.
+        """
+        but = " but expendable pods" if any(effect.gives_way for effect in effects) else ""
         name = ObjectName.of(self.question.item)
         bound = "at least" if may_be_higher else "at most"
         verb = "run" if self._is_scaling else "request"
@@ -466,7 +478,7 @@ class _Search(Record, dict=True):
         if harmless == completing:
             return (
                 f"{name} can {verb} {bound} {self._amount(completing)}{per_pod}, "
-                "and evicts nothing for that"
+                f"and evicts nothing{but} for that"
             )
         if harmless.most is None:  # No value works without an eviction.
             return (
@@ -475,7 +487,8 @@ class _Search(Record, dict=True):
             )
         return (
             f"{name} can {verb} at most {self._amount(harmless)}{per_pod} "
-            f"without evicting anything, and {bound} {completing.most} if it evicts other pods"
+            f"without evicting anything{but}, "
+            f"and {bound} {completing.most} if it evicts other pods"
         )
 
     def _rows(

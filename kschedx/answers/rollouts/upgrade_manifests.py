@@ -38,6 +38,10 @@ from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.api.workloads.workload import runs_to_completion
 from kschedx.model.cluster.status.missing_facts import require_namespace_read
 from kschedx.model.cluster.wording.references import ObjectName
+from kschedx.model.cluster.workloads.expendable import (
+    expendable_class_names,
+    with_expendable_classes,
+)
 from kschedx.model.cluster.workloads.ownership import Owner
 from kschedx.model.snapshot.kinds import ROLLABLE_KINDS
 from kschedx.model.snapshot.snapshot import Snapshot
@@ -77,6 +81,8 @@ def simulate_manifests(
     Return a full report for one workload, or a list for several. Raises KschedxError if the
     manifests lack the selected workload, or if the API server would reject it.
     """
+    in_base = expendable_class_names(change.base.items if change.base else ())
+    snapshot = with_expendable_classes(snapshot, in_base)
     # `plan` assumes that the cluster keeps whatever may or may not be removed. If there is anything
     # of the sort, `unknown_removals.plan_if_removed` is the plan in which it is removed.
     plan, unknown_removals = plan_with_link_ends(change, snapshot, setup)

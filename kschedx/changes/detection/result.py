@@ -415,7 +415,7 @@ class ChangeResult(Record, dict=True):
     def is_ok_but_for_doubts(self) -> bool:
         """Whether only doubts keep the change from being OK: in the simulation, it completes."""
         completes = self.worst_run.succeeds and not any(
-            effect.ends_with_fewer_pods for effect in self.effects
+            effect.ends_with_fewer_pods and not effect.gives_way for effect in self.effects
         )
         return completes and self.assessment.verdict is Verdict.NOT_CHECKED
 

@@ -56,6 +56,8 @@ class EffectJson(Record):
     """Why it is not known whether lost pods come back; empty if it is known."""
     down_seconds: int
     """The longest total time without a Ready pod, not counting an outage that never ends."""
+    expendable: bool
+    """Whether expendable pods give up their room to the change, which is no risk."""
 
     @classmethod
     def convert(cls, effect: Effect) -> Self:
@@ -70,6 +72,7 @@ class EffectJson(Record):
             broken_budgets=effect.broken_budgets,
             not_checked=effect.not_checked,
             down_seconds=effect.down_seconds,
+            expendable=effect.gives_way,
         )
 
 

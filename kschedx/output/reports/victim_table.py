@@ -16,6 +16,7 @@ from kschedx.model.api.pod import Pod
 from kschedx.model.cluster.clock import format_roughly
 from kschedx.model.cluster.views.cluster_view import ClusterView
 from kschedx.model.cluster.wording.references import ObjectName
+from kschedx.model.cluster.workloads.expendable import is_expendable
 from kschedx.model.cluster.workloads.ownership import workload_kind
 from kschedx.model.snapshot.unknown_fields import PRIORITY
 from kschedx.output.markers import Hidden
@@ -150,8 +151,10 @@ def _is_replaced_late(victim: PreemptedPod) -> bool:
 
 
 def _remarks(victim: PreemptedPod, cluster: ClusterView) -> Iterator[str]:
-    """Yield what makes the eviction worse."""
+    """Yield what makes the eviction worse or milder."""
     pod = cluster.snapshot.get(Pod, victim.key)
+    if pod and is_expendable(pod, cluster.snapshot):
+        yield "expendable"
     if seconds := work_seconds(pod, cluster) if pod else 0:
         yield f"loses {format_roughly(seconds)} of work"
     elif victim.owner_size == 1 and victim.aftermath not in (Aftermath.GONE, Aftermath.FAILS_JOB):

@@ -265,7 +265,7 @@ class MaximumReport(WhatIfReport, kw_only=True):
     """What is maximized: "replicas", "cpu" or "memory"."""
     current: str
     harmless: Limit
-    """The largest value with which the change completes, and evicts nothing."""
+    """The largest value with which the change completes, and evicts only expendable pods."""
     completing: Limit
     """The largest value with which the change completes."""
 

@@ -99,8 +99,8 @@ class Effect(Record):
     """Whether its operator expects the loss, such as that of one disk of a storage cluster."""
     is_expendable: bool = False
     """Whether its pods are expendable, and suffer no more than to be stopped and lack a node."""
-    priority_class: str = ""
-    """The PriorityClass of all its pods before the change; empty if they share none."""
+    lowest_class: str = ""
+    """The PriorityClass of its preempted pods, if the cluster has no lower one; else empty."""
     down_seconds: int = 0
     """The longest total time without a Ready pod, not counting an outage that never ends."""
     dip_seconds: int = 0
@@ -273,6 +273,7 @@ def _combine_for_workload(effects: Sequence[Effect], order_count: int) -> Effect
         not_checked=max(effect.not_checked for effect in effects),
         failure_reason=max(effect.failure_reason for effect in effects),
         is_expendable=all(effect.is_expendable for effect in effects),
+        lowest_class=max(effect.lowest_class for effect in effects),
         unplaced_count=max(effect.unplaced_count for effect in effects),
         down_seconds=max(effect.down_seconds for effect in effects),
         dip_seconds=max(effect.dip_seconds for effect in effects),

@@ -20,7 +20,7 @@ from kschedx.model.api.policy import PodDisruptionBudget
 from kschedx.model.cluster.clock import Seconds
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.cluster.workloads.budgets import budget_health
-from kschedx.model.cluster.workloads.expendable import is_expendable
+from kschedx.model.cluster.workloads.expendable import is_expendable, is_lowest_class
 from kschedx.model.cluster.workloads.operators import operator_of
 from kschedx.model.cluster.workloads.ownership import Owner, is_one_per_node, workload_kind
 from kschedx.model.cluster.workloads.pod_workload import workload_kind_and_name
@@ -65,12 +65,6 @@ class WorkloadPods(Record, dict=True):
     @cached_property
     def count_with_node(self) -> int:
         return sum(bool(live.node) for live in self.active)
-
-    @cached_property
-    def priority_class(self) -> str:
-        """The PriorityClass of all the pods; empty if they share none."""
-        names = {live.pod.spec.priority_class_name for live in self.active}
-        return names.pop() if len(names) == 1 else ""
 
 
 class EffectReader(Record, dict=True):
@@ -204,7 +198,7 @@ class EffectReader(Record, dict=True):
             not_checked=doubt,
             unplaced_count=unplaced,
             is_change_target=is_subject,
-            priority_class=before.priority_class,
+            lowest_class=self._lowest_class_among(stops),
             down_seconds=_seconds_below(min(ready_before, 1), timeline),
             dip_seconds=_seconds_below(min(ready_before, wanted), timeline),
             failure_reason=why_workload_failed(world, owner) if stops else "",
@@ -217,6 +211,13 @@ class EffectReader(Record, dict=True):
         if pods and all(is_expendable(pod, self.before.snapshot) for pod in pods):
             return replace(effect, is_expendable=self._only_lacks_room(effect))
         return effect
+
+    def _lowest_class_among(self, stops: Sequence[SimulationEvent]) -> str:
+        """Return the PriorityClass of the preempted pods if it is the lowest; else ""."""
+        preempted = (event.pod.pod for event in stops if event.disruption is Disruption.PREEMPTED)
+        names = {pod.spec.priority_class_name for pod in preempted}
+        name = names.pop() if len(names) == 1 else ""
+        return name if is_lowest_class(name, self.before.snapshot) else ""
 
     def _only_lacks_room(self, effect: Effect) -> bool:
         """Return whether the pods that a workload lacks in the end were preempted or are Pending.

@@ -258,8 +258,9 @@ def _effect_doubts(change: ChangeResult) -> Iterator[Doubt]:
     """Yield the doubts about workloads that may not get their pods, and about unread budgets."""
     world = change.world
     is_node_failure = bool(change.world.failed_nodes)
+    effects = [effect for effect in change.effects if not effect.gives_way]
     if not world.not_checked:  # otherwise the undecided pods are a doubt already
-        for effect in change.effects:
+        for effect in effects:
             why = effect.not_checked if effect.ends_with_fewer_pods else ""
             # The change alters this workload on purpose, and no rollout reports its doubts.
             if effect.is_change_target and effect.owner not in change.summaries:
@@ -275,7 +276,7 @@ def _effect_doubts(change: ChangeResult) -> Iterator[Doubt]:
     if world.snapshot.was_read(PodDisruptionBudget):
         return
     # A workload that loses all its Ready pods has an outage, whatever its budget says.
-    if any(effect.has_ready_pod_drop and not effect.has_outage for effect in change.effects):
+    if any(effect.has_ready_pod_drop and not effect.has_outage for effect in effects):
         # After a failure of nodes, budgets decide whether a permanent loss counts as surviving.
         is_about_outcome = is_node_failure and bool(harmed_effects(change.effects))
         yield replace(unread_budgets_doubt(world), is_about_outcome=is_about_outcome)

@@ -45,6 +45,7 @@ from kschedx.model.cluster.mutations.addition import additions_of
 from kschedx.model.cluster.mutations.new_pod import next_pod_of, replacement_of
 from kschedx.model.cluster.views.pod_view import PodView
 from kschedx.model.cluster.wording.references import ObjectName
+from kschedx.model.cluster.workloads.expendable import has_expendable_pods
 from kschedx.model.cluster.workloads.ownership import ONE_PER_NODE, Owner
 from kschedx.model.cluster.workloads.revisions import with_restart
 from kschedx.model.cluster.workloads.rollbacks import (
@@ -129,18 +130,7 @@ def _check_next_rollout(
     versions: list[Rollable] = [item] if name in change.rollouts_to_come else []
     versions.append(with_restart(item))
 
-    is_simulated = _needs_simulation(change, target, item)
-    if is_simulated:
-        next_rollout = assess_alone(
-            Rollout(change.control_plane, start.snapshot, versions), change.detect
-        )
-        # An outcome `is_problem` if a deadlock is certain or possible. One that `needs_recovery`
-        # comes only from pods that are not Ready today.
-        analysis = next_rollout.worst_rollout
-        gets_stuck = analysis.outcome.is_problem and not analysis.needs_recovery
-        obstacle = _summarize_rollout(next_rollout) if gets_stuck else None
-    else:  # a test of one extra pod gives the same answer faster
-        obstacle = _why_no_extra_pod(start.world, change.control_plane.scheduler, target)
+    obstacle, is_simulated = _find_obstacle(change, target, item, start, versions)
     if obstacle is None:
         # A return to the running revision needs no more room later than that revision did.
         is_doubted = change.before.lacks_rest_of_cluster and (
@@ -194,6 +184,25 @@ def _check_next_rollout(
         origin = _build_origin(name, headline, obstacle, outlook)
         origin = replace(origin, states_assumptions=is_simulated)
     yield Risk.of(RiskCode.NO_ROLLOUT, topic, origin)
+
+
+def _find_obstacle(
+    change: ChangeResult, target: Target, item: Rollable, start: Result, versions: list[Rollable]
+) -> tuple[Summary | None, bool]:
+    """Return what stops the rollouts of `versions`, or None, and whether they were simulated."""
+    if not _needs_simulation(change, target, item):
+        # A test of one extra pod gives the same answer faster. But it looks only for free room.
+        obstacle = _why_no_extra_pod(start.world, change.control_plane.scheduler, target)
+        if obstacle is None or not has_expendable_pods(start.snapshot):
+            return obstacle, False
+    next_rollout = assess_alone(
+        Rollout(change.control_plane, start.snapshot, versions), change.detect
+    )
+    # An outcome `is_problem` if a deadlock is certain or possible. One that `needs_recovery`
+    # comes only from pods that are not Ready today.
+    analysis = next_rollout.worst_rollout
+    gets_stuck = analysis.outcome.is_problem and not analysis.needs_recovery
+    return _summarize_rollout(next_rollout) if gets_stuck else None, True
 
 
 def _needs_simulation(change: ChangeResult, target: Target, item: Rollable) -> bool:

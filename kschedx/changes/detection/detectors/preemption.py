@@ -3,7 +3,7 @@
 A workload with a high PriorityClass may deploy without trouble, while the scheduler preempts the
 pods of other workloads for it. Each risk is that of a victim, and its origin blames the written
 workload. The victims of a rollout in the runs are among the change's effects, which the detector
-`availability` judges.
+`availability` judges. To evict only expendable pods is no risk.
 """
 
 from collections.abc import Iterable, Iterator, Sequence
@@ -17,12 +17,16 @@ from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.verdicts.assessment import Assessment
 from kschedx.changes.verdicts.origin import RiskOrigin
 from kschedx.changes.verdicts.risk import Risk, RiskCode, RiskTopic
+from kschedx.model.api.pod import Pod
 from kschedx.model.api.policy import PodDisruptionBudget
 from kschedx.model.cluster.wording.names import relative_name
 from kschedx.model.cluster.wording.references import ObjectName
+from kschedx.model.cluster.workloads.expendable import is_expendable
+from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.simulate.effect import BARE_POD, Effect, harmed_effects
+from kschedx.replay.simulate.effect_reader import workload_of_event
 from kschedx.replay.simulate.end_state import read_outcome
-from kschedx.replay.simulate.events import SimulationEvent
+from kschedx.replay.simulate.events import Disruption, SimulationEvent
 from kschedx.replay.simulate.orders import Choices
 from kschedx.replay.simulate.outcome import Outcome
 from kschedx.replay.simulate.sampling import sample_effects
@@ -42,11 +46,19 @@ def detect(change: ChangeResult) -> Iterator[Risk]:
     for events in events_by_workload.values():
         yield from _risks_of_victims(pods_by_key[events[0].pod.key], events)
     for job in change.volcano_jobs:
-        if job.group is not None and job.group.evicted and not job.waits:
+        if job.group is None or job.waits:
+            continue
+        if not _are_expendable(job.group.evicted, change.before):
             headline = f"{job.name} would evict {join_few_names(job.group.evicted)}"
             rows = tuple(map(_victim_row, job.group.evicted))
             origin = RiskOrigin(job.name, headline, rows=rows, amount=len(rows))
             yield from caused_by_preemption(origin, ())
+
+
+def _are_expendable(keys: Iterable[str], before: Snapshot) -> bool:
+    """Return whether all these pods exist before the change, and are expendable."""
+    pods = (before.get(Pod, key) for key in keys)
+    return all(pod is not None and is_expendable(pod, before) for pod in pods)
 
 
 def _risks_of_victims(pods: NewPods, events: Sequence[SimulationEvent]) -> list[Risk]:
@@ -64,6 +76,11 @@ def _risks_of_victims(pods: NewPods, events: Sequence[SimulationEvent]) -> list[
         return read_outcome(other_world, target.owner).effects if other_world.settled else None
 
     effects = sample_effects([outcome.effects], effects_in_order, pods.run.result).effects
+    giving_way = {effect.owner for effect in effects if effect.gives_way}
+    preempted = (event for event in world.events if event.disruption is Disruption.PREEMPTED)
+    hit = {workload_of_event(event) for event in preempted if event.pod.key in node_by_victim}
+    if hit and hit <= giving_way and not any(effect.is_bystander for effect in effects):
+        return []
     if outcome.victims:
         headline = describe_preemption(str(pods.name), outcome, effects, world)
     else:  # all victims are new pods too, which the outcome does not list

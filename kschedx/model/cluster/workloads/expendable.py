@@ -24,6 +24,18 @@ def is_expendable(pod: Pod, cluster: Snapshot) -> bool:
     return priority_class is not None and priority_class.is_expendable
 
 
+def has_expendable_pods(cluster: Snapshot) -> bool:
+    """Return whether an expendable pod has a node, and so could be preempted."""
+    pods = cluster.all(Pod).values()
+    return any(pod.spec.node_name and is_expendable(pod, cluster) for pod in pods)
+
+
+def is_lowest_class(name: str, cluster: Snapshot) -> bool:
+    """Return whether the cluster has a PriorityClass with this name, and none below it."""
+    classes = cluster.all(PriorityClass)
+    return name in classes and all(classes[name].value <= other.value for other in classes.values())
+
+
 def with_expendable_classes(cluster: Snapshot, names: Iterable[str]) -> Snapshot:
     """Return the cluster with these PriorityClasses taken to be expendable."""
     classes = cluster.expendable_classes.union(names)
