@@ -168,6 +168,7 @@ def _check_apply(  # noqa: PLR0913
         *notes_on_removed_workloads(plan, change),
         *dry_run_notes(list(plan.sync.writes.values()), snapshot, deletes=bool(plan.pruned)),
         *notes_on_additions(additions),
+        *_expendable_notes(applied, reported),
     )
     known = tuple(finding.message for finding in settings.apply_to(in_base))
     apply = CheckedApply(
@@ -189,26 +190,21 @@ def _check_apply(  # noqa: PLR0913
         in_base=len(known),
         known=known,
     )
-    all_notes = (
-        *manifests.skipped_notes,
-        *plan.notes(),
-        *limits,
-        *_batch_scheduler_notes(applied),
-        *_expendable_notes(applied),
-    )
+    all_notes = (*manifests.skipped_notes, *plan.notes(), *limits, *_batch_scheduler_notes(applied))
     notes = CheckNotes(all_notes, limits, manifests.skipped_notes, additions)
     findings = tuple(sorted(reported, key=lambda finding: finding.sort_key))
     return CheckResult(findings, accepted_count, apply, notes, accepted_doubts=accepted_doubts)
 
 
-def _expendable_notes(applied: SimulatedApply) -> Iterator[str]:
-    """Yield a note on the expendable pods that give way, since no finding is about them."""
+def _expendable_notes(applied: SimulatedApply, findings: Sequence[Finding]) -> Iterator[str]:
+    """Yield a note on the expendable pods that give way, unless a finding's table has them."""
     if not has_expendable_pods(applied.before):
         return
     # Even the rollout of a new image may need room for an extra pod.
     rolling = tuple(applied.changed_targets)
     run = replace(applied.scenario, rolling=rolling).simulate() if rolling else applied
-    effects = run.result.effects
+    shown = {effect.owner for finding in findings for effect in finding.effects}
+    effects = (effect for effect in run.result.effects if effect.owner not in shown)
     if names := sorted(str(effect.workload) for effect in effects if effect.gives_way):
         # This is one order of events, and another may spare them.
         yield f"expendable pods of {join_few_names(names)} may have to give up their room"

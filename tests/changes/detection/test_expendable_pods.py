@@ -276,8 +276,8 @@ def test_preempt_marks_an_expendable_victim(tmp_path):
 
 
 @pytest.mark.parametrize("options", [(), ("--redact",)])
-def test_a_snapshot_keeps_the_annotation(cluster, tmp_path, options):
-    code, out, _ = ask(*cluster.arguments("snapshot -o -", *options))
+def test_a_snapshot_keeps_the_annotation(cluster, options):
+    code, out, _ = ask(*cluster.arguments("snapshot -", *options))
 
     classes = [item for item in json.loads(out)["items"] if item["kind"] == "PriorityClass"]
     marks = {item["value"]: item["metadata"].get("annotations") for item in classes}
