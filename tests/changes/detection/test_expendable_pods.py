@@ -120,7 +120,7 @@ def test_manifests_that_preempt_expendable_pods_have_no_risk(cluster, tmp_path, 
     assert cluster.report(command)["assessment"]["risks"] == []
     code, screen, _ = answer(cluster, command)
     assert code == 0
-    assert "expendable" in screen
+    assert "expendable" in screen.lower()
     assert "default/batch" in screen
 
 
