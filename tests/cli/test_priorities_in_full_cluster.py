@@ -104,7 +104,7 @@ def test_harm_to_the_changed_workload_is_named_and_no_more_certain_than_it_is():
         output_of(full_cluster(), "simulate-upgrade", "deploy/web", "--priority-class=high")
     )
 
-    assert "Deployment default/web is affected too." in text
+    assert text.startswith("Unsafe: Deployment default/web may be below its budget")
     assert "may be preempted, may be below its budget" in text
 
 

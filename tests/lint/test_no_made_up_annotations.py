@@ -18,6 +18,7 @@ NO_ANNOTATIONS = {
     "kschedx.io/node-group": "a label of nodes",
     "kschedx.io/self-contained": "a label of nodes",
     "kschedx.io/move": "a label that a fix puts on a pod",
+    "kschedx.io/expendable": "a setting that users write, and no fact that kschedx has found",
     "kschedx.io/what-if": "a scheduling gate",
     "kschedx.io/for-leader": "a field of LeaderWorkerSet",
 }

@@ -276,12 +276,14 @@ def test_preempt_marks_an_expendable_victim(tmp_path):
 
 
 @pytest.mark.parametrize("options", [(), ("--redact",)])
-def test_a_snapshot_keeps_the_annotation(cluster, options):
-    code, out, _ = ask(*cluster.arguments("snapshot -", *options))
+def test_a_snapshot_keeps_the_annotation(cluster, tmp_path, options):
+    file = str(tmp_path / "snapshot.json")
+    ask(*cluster.arguments("snapshot", file, *options))
 
-    classes = [item for item in json.loads(out)["items"] if item["kind"] == "PriorityClass"]
-    marks = {item["value"]: item["metadata"].get("annotations") for item in classes}
-    assert (code, marks) == (0, {1000: None, 100: None, 1: MARK})
+    _, out, _ = ask("simulate-upgrade", "--all", "-f", file)
+
+    # Only `batch` cannot roll out. Without the annotation, the others would be unsafe.
+    assert out.startswith("Stuck: of 5 rollouts, 1 gets stuck and 4 have no risk.")
 
 
 def test_the_headline_goes_to_the_workload_with_the_highest_priority(tmp_path):
