@@ -13,7 +13,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from functools import cache
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 from msgspec import DecodeError, json
 from msgspec.structs import force_setattr
@@ -24,7 +24,6 @@ from kschedx.base.record import Record, field, replace
 from kschedx.model.api.core import Namespace
 from kschedx.model.api.meta import Object, OwnerReference
 from kschedx.model.api.pod import Pod
-from kschedx.model.api.pod_links import ServiceAddress
 from kschedx.model.api.workloads.deployment import Deployment
 from kschedx.model.snapshot import kinds
 from kschedx.model.snapshot.coverage import ABSENT, Found, Gap, InputCoverage, Unknown
@@ -32,6 +31,9 @@ from kschedx.model.snapshot.custom_resources import TYPES, CustomResource
 from kschedx.model.snapshot.definition_files import NO_DEFINITION_FILES, DefinitionFiles
 from kschedx.model.snapshot.served_api import UNKNOWN_API, ServedApi
 from kschedx.model.snapshot.server_review import ServerReview
+
+if TYPE_CHECKING:
+    from kschedx.model.api.pod_links import ServiceAddress
 
 CLUSTER_SCOPED: Final = frozenset(
     kind.name for kind in (*kinds.ALL, *kinds.LINK_ENDS) if not kind.namespaced

@@ -2,8 +2,6 @@
 
 from typing import Final
 
-from rich.cells import cell_len
-
 from kschedx.changes.verdicts.change_list import HEADINGS, ChangeTable
 from kschedx.output.render.text.page import Page
 
@@ -19,7 +17,7 @@ def write_changes(page: Page, table: ChangeTable) -> None:
     if not rows:
         return
     columns = [column for column in zip(HEADINGS, *rows, strict=True) if any(column[1:])]
-    widths = [max(map(cell_len, column)) for column in columns]
+    widths = [max(map(len, column)) for column in columns]
     page.blank_line()
     if _INDENT + sum(widths) + len(_GAP) * (len(widths) - 1) <= page.style.width:
         for index, cells in enumerate(zip(*columns, strict=True)):
