@@ -39,7 +39,6 @@ _ENDING_LIMITS: Final = ("memory", "ephemeral-storage")
 """The resources for which a container that exceeds its limit is killed or evicted."""
 _LATE_FIELDS: Final = ("livenessProbe",)
 """The fields that take effect only after a pod has become Ready."""
-_ENDS_OF_INGRESS: Final = ("Ingress", Service.kind_name)
 
 Versions = tuple[Object | None, Object]
 """A workload or a pod before and after a change. The first is None if the object is new."""
@@ -72,10 +71,6 @@ def assumptions_of(
         if assumption.images or assumption.fields:
             assumptions.append(assumption)
     assumptions += _assumptions_on_values(writes)
-    if any(write.name.kind in _ENDS_OF_INGRESS and not write.is_unchanged for write in writes):
-        from kschedx.changes.detection.links.lenient_ports import assumptions_on_ingresses
-
-        assumptions += assumptions_on_ingresses(writes, before)
     # For new pods, a doubt covers the webhooks and policies that were not read.
     if not any(_gets_new_pods(old, new, before) for old, new in versions.values()):
         assumptions += _assumptions_on_admission(writes, before)

@@ -41,7 +41,7 @@ class Assumption(Record):
     is_from_file: bool = False
     """Whether it is unread because the input is a file. Otherwise the user may not read it."""
     reliance: str = ""
-    """A clause on something else that the object now relies on, such as a lenient controller."""
+    """A clause on something else that the object now relies on, such as unvalidated values."""
 
     @property
     def message(self) -> str:

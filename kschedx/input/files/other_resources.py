@@ -13,7 +13,7 @@ from kschedx.model.api.horizontal_autoscaler import HorizontalPodAutoscaler, Sca
 from kschedx.model.api.numbers import parse_integer
 from kschedx.model.ecosystem.custom_resources import RENDERERS, makes_pods
 from kschedx.model.ecosystem.replica_scalers import KEDA, scaler_behind
-from kschedx.model.snapshot.kinds import scaled_kind
+from kschedx.model.snapshot.scale_targets import scaled_kind
 from kschedx.model.snapshot.snapshot import Source
 
 _PAUSED_REPLICAS: Final = "autoscaling.keda.sh/paused-replicas"

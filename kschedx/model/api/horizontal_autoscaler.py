@@ -17,6 +17,12 @@ class ScaleTarget(Struct, frozen=True):
 
     kind: str = ""
     name: str = ""
+    api_version: str = ""
+    """Older snapshot files lack it."""
+
+    @property
+    def group(self) -> str:
+        return self.api_version.rpartition("/")[0]
 
     def refers_to_kind(self, kind: str) -> bool:
         """Return whether the target is of this kind. client-go also accepts it in lower case."""

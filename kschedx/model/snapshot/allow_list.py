@@ -48,6 +48,7 @@ from kschedx.model.ecosystem.deploy_tools import (
 )
 from kschedx.model.ecosystem.event_phrases import only_phrases
 from kschedx.model.ecosystem.eviction_marks import DO_NOT_DISRUPT, SAFE_TO_EVICT
+from kschedx.model.ecosystem.ingress_controllers import CLASS_ANNOTATION
 from kschedx.model.ecosystem.injectors import (
     AUTOPILOT_ADJUSTMENT,
     OVERRIDE_ANNOTATIONS,
@@ -112,6 +113,7 @@ _FIELDS_BY_CATEGORY: Final[Mapping[TextCategory, str]] = {
     TextCategory.GROUP: """
         NodeClassReference.group OwnerReference.api_version ResourceClaimConsumerReference.api_group
         TypedReference.api_group WebhookRule.api_groups PolicyRule.api_groups BackendRef.group
+        ScaleTarget.api_version
     """,
     TextCategory.IMAGE: "Container.image ContainerImage.names ImageVolume.reference",
     TextCategory.KEY: """
@@ -339,6 +341,7 @@ ANNOTATIONS: Final[Mapping[str, TextCategory]] = {
     "kubectl.kubernetes.io/restartedAt": TextCategory.TIME,
     "kubernetes.io/config.mirror": TextCategory.PRESENCE,
     "cronjob.kubernetes.io/instantiate": TextCategory.PRESENCE,
+    CLASS_ANNOTATION: TextCategory.NAME,
     "pv.kubernetes.io/bind-completed": TextCategory.PRESENCE,
     "pv.kubernetes.io/bound-by-controller": TextCategory.PRESENCE,
     "pv.kubernetes.io/provisioned-by": TextCategory.PRESENCE,

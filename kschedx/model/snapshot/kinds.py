@@ -21,7 +21,7 @@ from kschedx.model.api import optional
 from kschedx.model.api.cluster_autoscaler import STATUS_CONFIG_MAP
 from kschedx.model.api.core import ConfigMap, Namespace, Service, ServiceAccount
 from kschedx.model.api.event import Event
-from kschedx.model.api.horizontal_autoscaler import HorizontalPodAutoscaler, ScaleTarget
+from kschedx.model.api.horizontal_autoscaler import HorizontalPodAutoscaler
 from kschedx.model.api.karpenter import EC2NodeClass, NodeClaim, NodePool
 from kschedx.model.api.lease import Lease
 from kschedx.model.api.meta import Object
@@ -579,14 +579,6 @@ POD_SPEC_PATHS: Final[Mapping[str, str]] = {
     },
 }
 """JSON pointer to the pod spec in a manifest of each kind. For custom resources it is unknown."""
-
-
-def scaled_kind(target: ScaleTarget) -> str:
-    """Return the kind of workload that an autoscaler targets, spelled as kschedx names it.
-
-    A kind that kschedx does not know is returned as the target spells it.
-    """
-    return next((kind for kind in WORKLOADS_BY_NAME if target.refers_to_kind(kind)), target.kind)
 
 
 def is_waiting_bare_pod(item: Object) -> bool:

@@ -11,6 +11,7 @@ from kschedx.base.nested_values import Address, split_path
 from kschedx.model.api.object_references import with_only_references
 from kschedx.model.api.schema import Value
 from kschedx.model.ecosystem.custom_resources import SECRET_NAMES, only_reports
+from kschedx.model.ecosystem.ingress_controllers import DEFAULT_CLASS_ANNOTATION
 from kschedx.model.snapshot.coverage import Gap, Unknown
 from kschedx.model.snapshot.served_api import ServedKind, ServedList
 from kschedx.model.snapshot.snapshot import Snapshot
@@ -62,6 +63,6 @@ def lists_to_save(cluster: Snapshot) -> Mapping[ServedList, Sequence[Value] | No
 def _further_fields(kind: ServedKind) -> Sequence[Address]:
     """Return the fields that a file has besides the references."""
     if kind == INGRESS_CLASS:
-        return [("spec", "controller")]
+        return [("spec", "controller"), ("metadata", "annotations", DEFAULT_CLASS_ANNOTATION)]
     made_secret = SECRET_NAMES.get((kind.group, kind.kind))
     return [split_path(made_secret)] if made_secret else []

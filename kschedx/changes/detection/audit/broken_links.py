@@ -12,6 +12,7 @@ from kschedx.changes.detection.links.change import ChangedObject, LinkedChange
 from kschedx.changes.detection.links.link import BrokenLink, Link, LinkKind
 from kschedx.changes.detection.links.resolver import links_broken_in
 from kschedx.changes.detection.result import ChangeResult
+from kschedx.changes.verdicts.risk import Doubt
 from kschedx.model.api.horizontal_autoscaler import HorizontalPodAutoscaler
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.snapshot.kinds import BY_NAME
@@ -19,8 +20,8 @@ from kschedx.model.snapshot.kinds import BY_NAME
 
 def broken_links(
     audit: ChangeResult, scope: AuditScope
-) -> Iterator[tuple[BrokenLink, LinkKind, Link]]:
-    """Yield each broken link whose field is in an object of the scope."""
+) -> Iterator[tuple[BrokenLink | Doubt, LinkKind, Link]]:
+    """Yield each broken link whose field is in an object of the scope, or the doubt about it."""
     cluster = audit.before
     scalers = cluster.all(HorizontalPodAutoscaler)
     created = {ObjectName.of(each): ChangedObject(None, each, cluster) for each in scalers.values()}
@@ -32,6 +33,8 @@ def broken_links(
         broken = kind.explain(None, link, change)
         if isinstance(broken, BrokenLink) and broken.is_certain:
             yield replace(broken, outlook=""), kind, link  # an outlook is about a change
+        elif isinstance(broken, Doubt) and kind.has_audited_doubts:
+            yield broken, kind, link
 
 
 def _was_target_read(link: Link, change: LinkedChange) -> bool:

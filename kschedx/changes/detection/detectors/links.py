@@ -37,7 +37,10 @@ def detect(change: ChangeResult) -> Iterator[Issue]:
         from kschedx.changes.detection.audit.broken_links import broken_links
 
         for broken, kind, link in broken_links(change, scope):
-            yield _as_risk(broken, kind, link, broken.source.object)
+            if isinstance(broken, Doubt):
+                yield broken
+            else:
+                yield _as_risk(broken, kind, link, broken.source.object)
     if not may_touch_links(change):
         return
     # Imported here, because most changes touch no link.
@@ -52,7 +55,7 @@ def detect(change: ChangeResult) -> Iterator[Issue]:
         if isinstance(explanation, Doubt):
             yield explanation
         elif isinstance(explanation, LostEndpoints):
-            yield _endpoints_risk(explanation, linked)
+            yield endpoints_risk(explanation, linked)
         else:
             yield _as_risk(explanation, kind, link, _blamed_object(explanation, kind, linked))
 
@@ -99,7 +102,7 @@ def _as_risk(broken: BrokenLink, kind: LinkKind, link: Link, reported_at: Object
     )
 
 
-def _endpoints_risk(lost: LostEndpoints, change: LinkedChange) -> Risk:
+def endpoints_risk(lost: LostEndpoints, change: LinkedChange) -> Risk:
     """Return the risk that a Service loses its endpoints.
 
     It is reported at the Service's manifest if the change writes that, and else at the workload's.

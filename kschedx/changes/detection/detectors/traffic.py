@@ -1,25 +1,29 @@
-"""Doubts the traffic of Services whose links hold, or cannot be resolved.
+"""Reports the traffic of Services whose links hold, or cannot be resolved.
 
 For example, a Service and its pods get a new label in one apply. The two agree in the end, but the
-Service has no endpoints until the first new pod is Ready. A link that is broken for good is a risk,
-which `links/services.py` finds.
+Service has no endpoints until the first new pod is Ready. That is a risk if a route or an address
+names the Service, and otherwise a doubt. `links/services.py` finds a link that is broken for good.
 """
 
 from collections.abc import Iterator, Sequence
-from typing import Final
+from typing import Final, NamedTuple
 
+from kschedx.base.record import replace
 from kschedx.changes.deploy.target import CHANGED, Target
+from kschedx.changes.detection.detectors.links import endpoints_risk
 from kschedx.changes.detection.endpoints import (
     Endpoints,
     named_ports,
+    port_key,
     unresolved_ports,
 )
 from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.detection.service_doubts import port_field, service_doubt
 from kschedx.changes.verdicts.doubt_subject import Uncertainty
-from kschedx.changes.verdicts.origin import ABOUT_MISSING_INPUT, RiskOrigin
-from kschedx.changes.verdicts.risk import Doubt, DoubtCode
-from kschedx.model.api.core import Service
+from kschedx.changes.verdicts.origin import ABOUT_MISSING_INPUT, RiskOrigin, SuspectField
+from kschedx.changes.verdicts.repairs import FieldValue, Repair, Repairable
+from kschedx.changes.verdicts.risk import Doubt, DoubtCode, Issue
+from kschedx.model.api.core import Service, ServicePort
 from kschedx.model.api.pod import Pod
 from kschedx.model.cluster.admission.webhooks import selects, service_pods
 from kschedx.model.cluster.wording.references import ObjectName
@@ -30,8 +34,43 @@ from kschedx.model.snapshot.snapshot import key_of
 _NOT_SIMULATED: Final = "and traffic is not simulated"
 
 
-def detect(change: ChangeResult) -> Iterator[Doubt]:
-    """Yield a doubt for each Service that may lose its pods, or loses them for a time."""
+class _Loss(NamedTuple):
+    """A loss of endpoints that the objects show. It is a risk if the Service is in use."""
+
+    doubt: Doubt
+    """What is reported if nothing is known to use the Service."""
+    origin: RiskOrigin
+    workload: ObjectName
+
+
+def detect(change: ChangeResult) -> Iterator[Issue]:
+    """Yield an issue for each Service that may lose its pods, or loses them for a time."""
+    losses = []
+    for found in _find(change):
+        if isinstance(found, Doubt):
+            yield found
+        else:
+            losses.append(found)
+    if losses:
+        yield from _issues_by_use(losses, change)
+
+
+def _issues_by_use(losses: Sequence[_Loss], change: ChangeResult) -> Iterator[Issue]:
+    # Imported here, because most changes touch no link.
+    from kschedx.changes.detection.links.change import LinkedChange
+    from kschedx.changes.detection.links.link import LostEndpoints
+    from kschedx.changes.detection.links.used_services import user_of
+
+    linked = LinkedChange.of(change)
+    for doubt, origin, workload in losses:
+        if user := user_of(origin.object, linked.after):
+            label = f"{origin.label}, and {user} sends to the Service"
+            yield endpoints_risk(LostEndpoints(replace(origin, label=label), workload), linked)
+        else:
+            yield doubt
+
+
+def _find(change: ChangeResult) -> Iterator[Doubt | _Loss]:
     before = change.before
     after = change.world.snapshot
     endpoints = Endpoints(change)
@@ -117,7 +156,7 @@ def _unread_services_doubt(target: Target) -> Doubt:
 
 def _doubt_about_kept(
     old: Service, new: Service, served: Sequence[Pod], endpoints: Endpoints, *, is_moved: bool
-) -> Doubt | None:
+) -> Doubt | _Loss | None:
     """Return the doubt about a Service that has had the pods `served`, and has some in the end.
 
     `is_moved` says whether any request changes its selector.
@@ -144,8 +183,9 @@ def _doubt_about_kept(
     change = endpoints.change
     old_pods = pods_in_namespace(change.before, new.namespace)
     still_selected = [pod for pod in old_pods if pod.ready and selects(new, pod)]
+    lost_ports = [] if is_moved else endpoints.lost_ports(old, new, served, still_selected)
     if not is_moved:
-        has_gap = bool(endpoints.lost_ports(old, new, served, still_selected))
+        has_gap = bool(lost_ports)
     elif change.commands:  # a script may wait for the new pods before it moves the Service
         requests = (command.end.request for command in change.commands)
         has_gap = any(key_of(new) in request.services_without_pods for request in requests)
@@ -155,7 +195,57 @@ def _doubt_about_kept(
         return None
     when = "for a time" if is_same else "until the first new one is Ready"
     what = f"leads to no pod {when}, {_NOT_SIMULATED}"
-    return service_doubt(old, what, subject=Uncertainty.ENDPOINT_GAP.of(is_same))
+    doubt = service_doubt(old, what, subject=Uncertainty.ENDPOINT_GAP.of(is_same))
+    if lost_ports and new.is_headless:  # its clients connect to the pods themselves
+        return doubt
+    name = ObjectName.of(new)
+    when = "for a time" if is_same else "until the first new pod is Ready"
+    if lost_ports:
+        port = lost_ports[0]
+        headline = f"{name} would have no endpoints for its port {port.port} {when}"
+        why = f"the old pods have no port named {port.target_port}"
+        field = port_field(port)
+        repair = _port_for_both(new, port, served[0], selected[0].pod, endpoints.minor)
+    else:
+        headline = f"{name} would have no endpoints {when}"
+        why = "its selector changes while it matches no Ready pod"
+        why = why if is_same else "its new selector matches none of the old pods"
+        field = SuspectField(("spec", "selector"))
+        repair = None if is_same else _selector_for_both(new, served[0], workload, endpoints)
+    origin = RiskOrigin(
+        name,
+        headline,
+        why,
+        facts=Repairable((repair,) if repair else ()),
+        suspect_fields=(replace(field, object=name),),
+    )
+    return _Loss(doubt, origin, workload)
+
+
+def _port_for_both(
+    service: Service, port: ServicePort, old: Pod, new: Pod, minor: int
+) -> Repair | None:
+    """Return the repair that sends to a renamed port by its number; None if that moves too."""
+    number = named_ports(new.spec, minor).get(port_key(port.target_port, port.protocol))
+    if number not in named_ports(old.spec, minor).values():
+        return None
+    path = "spec", "ports", f"[{port.port}]", "targetPort"
+    value = FieldValue(ObjectName.of(service), path, number)
+    return Repair((value,), "the number of that port in the old and the new pods")
+
+
+def _selector_for_both(
+    service: Service, old: Pod, workload: ObjectName, endpoints: Endpoints
+) -> Repair:
+    """Return the repair that keeps the old pods selected until the new ones are Ready."""
+    name = ObjectName.of(service)
+    selector = service.spec.selector
+    shared = selector.items() & old.labels.items()
+    backends = endpoints.pods_in(service.namespace)
+    if shared and all(owner == workload for owner, pod in backends if shared <= pod.labels.items()):
+        keys = sorted(key for key, _ in selector.items() - shared)
+        return Repair(tuple(FieldValue(name, ("spec", "selector", key), None) for key in keys))
+    return Repair(action=f"change the selector of {name} only once the new pods are Ready")
 
 
 def _selects_only_some_pods(service: Service, workload: ObjectName, endpoints: Endpoints) -> bool:
@@ -168,10 +258,11 @@ def _selects_only_some_pods(service: Service, workload: ObjectName, endpoints: E
     return not any(wanted <= pod.labels.items() for _, pod in endpoints.pods_in(service.namespace))
 
 
-def _doubts_without_cluster(service: Service, endpoints: Endpoints) -> Iterator[Doubt]:
+def _doubts_without_cluster(service: Service, endpoints: Endpoints) -> Iterator[Doubt | _Loss]:
     """Yield a doubt if a Service does not fit the pods of the manifests, in `check --no-cluster`.
 
-    This is never a risk, because the Service may be meant for pods of other manifests.
+    The Service may be meant for pods of other manifests. So only a rollout that leaves the revision
+    which it has selected all along is a loss.
     """
     backends = endpoints.pods_in(service.namespace)
     if not backends:
@@ -184,7 +275,15 @@ def _doubts_without_cluster(service: Service, endpoints: Endpoints) -> Iterator[
         if endpoints.leaves_revision(workload, service):
             why = f"it selects by {key}, which changes with this rollout of {workload}"
             origin = RiskOrigin(workload, f"{name} {what}", why, about=str(name))
-            yield Doubt.of(origin, DoubtCode.TRAFFIC, is_about_outcome=False)
+            doubt = Doubt.of(origin, DoubtCode.TRAFFIC, is_about_outcome=False)
+            old = endpoints.change.before.get(Service, key_of(service))
+            if old and old.spec.selector == service.spec.selector:
+                field = SuspectField(("spec", "selector", key), object=name)
+                headline = f"{name} would lose all its endpoints"
+                loss = RiskOrigin(name, headline, why, suspect_fields=(field,))
+                yield _Loss(doubt, loss, workload)
+            else:
+                yield doubt
         else:
             yield service_doubt(
                 service,

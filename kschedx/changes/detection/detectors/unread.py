@@ -69,6 +69,7 @@ from kschedx.model.snapshot.kinds import (
     WORKLOADS,
     WORKLOADS_BY_NAME,
 )
+from kschedx.model.snapshot.scale_targets import scaled_kinds
 from kschedx.model.snapshot.snapshot import Snapshot, left_out_owners
 from kschedx.replay.apiserver.write import Deleted, Refused, Write, orphans_dependents
 from kschedx.replay.simulate.controllers.statefulset_claims import deletes_claims_with_set
@@ -403,7 +404,7 @@ def _kinds_of_missing_target(
 ) -> list[type[Workload]]:
     """Return the kinds that an autoscaler's workload may have; none if the cluster has it."""
     target = scaler.spec.scale_target_ref
-    kinds = [kind for kind in WORKLOADS if target.refers_to_kind(BY_TYPE[kind].kind)]
+    kinds = scaled_kinds(target)
     key = f"{scaler.namespace}/{target.name}"
     return [] if any(cluster.get(kind, key) for kind in kinds) else kinds
 

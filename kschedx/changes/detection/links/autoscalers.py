@@ -38,10 +38,13 @@ from kschedx.model.ecosystem.replica_scalers import HPA, scaler_behind
 from kschedx.model.snapshot.admission.admit import Admission
 from kschedx.model.snapshot.field_path import Where
 from kschedx.model.snapshot.kinds import BY_TYPE, WORKLOADS
+from kschedx.model.snapshot.scale_targets import kinds_named_like, scaled_kinds
+from kschedx.model.snapshot.served_api import needs_definition
 from kschedx.model.snapshot.snapshot import key_of
 
 _V1_METRICS: Final = "autoscaling.alpha.kubernetes.io/metrics"
 """The annotation in which autoscaling/v1 has its other metrics, which are not read."""
+_API_VERSION: Final = SuspectField(("spec", "scaleTargetRef", "apiVersion"))
 
 
 class _RequestKey(NamedTuple):
@@ -51,14 +54,20 @@ class _RequestKey(NamedTuple):
 
 
 def _kinds_of_target(scaler: HorizontalPodAutoscaler) -> list[type[Workload]]:
-    """Return the kinds that an HPA's workload may have; none for a kind that is not known."""
+    """Return the kinds that an HPA's workload is meant to have; none if they are not known."""
     reference = scaler.spec.scale_target_ref
-    return [kind for kind in WORKLOADS if reference.refers_to_kind(BY_TYPE[kind].kind)]
+    # Any other group may have a kind of its own with that name.
+    is_known_group = not needs_definition(reference.api_version) or any(
+        reference.group in BY_TYPE[kind].groups for kind in WORKLOADS
+    )
+    return scaled_kinds(reference) or (kinds_named_like(reference) if is_known_group else [])
 
 
-def _workload_of(scaler: HorizontalPodAutoscaler, cluster: LinkedCluster) -> Workload | None:
-    name = scaler.spec.scale_target_ref.name
-    found = (cluster.get(kind, scaler.namespace, name) for kind in _kinds_of_target(scaler))
+def workload_of(scaler: HorizontalPodAutoscaler, cluster: LinkedCluster) -> Workload | None:
+    """Return the workload that an HPA scales; None if there is none of a known kind."""
+    reference = scaler.spec.scale_target_ref
+    kinds = scaled_kinds(reference)
+    found = (cluster.get(kind, scaler.namespace, reference.name) for kind in kinds)
     return next(filter(None, found), None)
 
 
@@ -90,7 +99,7 @@ def find_workload_links(cluster: LinkedCluster, namespaces: Collection[str]) -> 
             name = ObjectName.of(scaler)
             workload = ObjectName(kinds[0].kind_name, namespace, scaler.spec.scale_target_ref.name)
             source = LinkEnd(name, SuspectField(("spec", "scaleTargetRef", "name")), workload.name)
-            state = LinkState.HOLDS if _workload_of(scaler, cluster) else LinkState.BROKEN
+            state = LinkState.HOLDS if workload_of(scaler, cluster) else LinkState.BROKEN
             yield Link((name, workload), source, LinkEnd(workload), state)
 
 
@@ -104,6 +113,8 @@ def explain_missing_workload(
     assert new.target is not None
     missing = new.target.object
     intended = _intended_workload(scaler, change)
+    if not scaled_kinds(scaler.spec.scale_target_ref):
+        return _explain_wrong_group(scaler, new.target, intended, change)
     is_settled = change.after.has_all(_kinds_of_target(scaler)[0], name.namespace)
     may_be_made = change.may_make_services_in(name.namespace)
     if intended is None and (old or may_be_made or not is_settled):
@@ -114,6 +125,8 @@ def explain_missing_workload(
         clause = f"{name} would not scale {ObjectName.of(intended)}"
     is_only_kind_wrong = intended is not None and intended.name == missing.name
     field = SuspectField(("spec", "scaleTargetRef", "kind" if is_only_kind_wrong else "name"))
+    if intended and is_only_kind_wrong and BY_TYPE[type(intended)].kind == missing.kind:
+        field = _API_VERSION  # OpenKruise has a StatefulSet too
     source = LinkEnd(name, field, missing.name)
     absence = "does not exist" if is_settled else "is not in these manifests"
     return BrokenLink(
@@ -127,13 +140,34 @@ def explain_missing_workload(
     )
 
 
+def _explain_wrong_group(
+    scaler: HorizontalPodAutoscaler, end: LinkEnd, intended: Workload | None, change: LinkedChange
+) -> BrokenLink:
+    """Explain an HPA that looks for its workload in an API group without such a kind."""
+    name = ObjectName.of(scaler)
+    reference = scaler.spec.scale_target_ref
+    named = change.after.get(_kinds_of_target(scaler)[0], name.namespace, reference.name)
+    intended = named or intended
+    source = LinkEnd(name, _API_VERSION, reference.name)
+    group = f"the API group {reference.group}" if reference.group else "the core API group"
+    return BrokenLink(
+        _point_at(intended, scaler) if intended else (),
+        source=source,
+        target=end,
+        stayed_behind=source,
+        clause=f"{name} would not scale {ObjectName.of(intended) if intended else end.object}",
+        cause=f"its target has apiVersion {reference.api_version}, and {group} has no "
+        f"{reference.kind}",
+    )
+
+
 def _intended_workload(scaler: HorizontalPodAutoscaler, change: LinkedChange) -> Workload | None:
     """Return the workload that an HPA has scaled, or that it comes with; None if there is none."""
     name = ObjectName.of(scaler)
     sources = change.after.pod_sources(name.namespace)
     workloads = {each.name: each.item for each in sources if isinstance(each.item, Scalable)}
     before = _scaler_in(change.before, name)
-    if before and (scaled := _workload_of(before, change.before)):
+    if before and (scaled := workload_of(before, change.before)):
         if ObjectName.of(scaled) in workloads:
             return workloads[ObjectName.of(scaled)]
         # A new workload with the image of a deleted one is the same app under another name.
@@ -163,8 +197,9 @@ def _point_at(workload: Workload, scaler: HorizontalPodAutoscaler) -> tuple[Repa
     values = {"name": workload.name} if reference.name != workload.name else {}
     if not reference.refers_to_kind(kind.kind):
         values["kind"] = kind.kind
-        if kind.api_version != BY_TYPE[_kinds_of_target(scaler)[0]].api_version:
-            values["apiVersion"] = kind.api_version
+    assumed_group = BY_TYPE[_kinds_of_target(scaler)[0]].groups[0]
+    if kind.groups[0] != (reference.group if reference.api_version else assumed_group):
+        values["apiVersion"] = kind.api_version
     name = ObjectName.of(scaler)
     fields = (FieldValue(name, ("spec", "scaleTargetRef", key), values[key]) for key in values)
     return (Repair(tuple(fields)),)
@@ -208,7 +243,7 @@ def find_request_links(cluster: LinkedCluster, namespaces: Collection[str]) -> I
     """Yield a link for each utilization target of an HPA whose workload exists and is on."""
     for namespace in namespaces:
         for scaler in cluster.objects(HorizontalPodAutoscaler, namespace):
-            workload = _workload_of(scaler, cluster)
+            workload = workload_of(scaler, cluster)
             if workload is None or not workload.replicas:
                 continue
             name = ObjectName.of(scaler)
@@ -273,10 +308,10 @@ def explain_missing_request(old: Link | None, new: Link, change: LinkedChange) -
     assert isinstance(key, _RequestKey)
     scaler = _scaler_in(change.after, key.scaler)
     assert scaler is not None
-    workload = _workload_of(scaler, change.after)
+    workload = workload_of(scaler, change.after)
     assert workload is not None
     before = _scaler_in(change.before, key.scaler)
-    old_workload = _workload_of(before, change.before) if before else None
+    old_workload = workload_of(before, change.before) if before else None
     # A workload that was off or had another name may have lacked the request all along.
     had_target = before is not None and key.target in _targets_of(before, change.before)
     if had_target and old_workload and _lacking(_next_pod(old_workload, change.before), key.target):

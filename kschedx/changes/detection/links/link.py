@@ -117,11 +117,13 @@ class LinkCode(StrEnum):
     ADDRESS_LIKELY_PORT = "address-likely-port"
     ADDRESS_PORT = "address-port"
     ADDRESS_SERVICE = "address-service"
+    AUTOSCALER_PODS = "autoscaler-pods"
     AUTOSCALER_REQUEST = "autoscaler-request"
     AUTOSCALER_WORKLOAD = "autoscaler-workload"
     BUDGET = "budget"
     CLAIM_MOUNT = "claim-mount"
     CLUSTER_ROLE_BINDING = "cluster-role-binding"
+    FOREIGN_PODS = "foreign-pods"
     POD_MONITOR = "pod-monitor"
     ROLE_BINDING = "role-binding"
     SERVICE_MONITOR = "service-monitor"
@@ -135,6 +137,7 @@ class LinkCode(StrEnum):
     PROBE_PORT = "probe-port"
     ROUTE_PORT = "route-port"
     ROUTE_SERVICE = "route-service"
+    USED_SERVICE = "used-service"
 
 
 FindLinks = Callable[[LinkedCluster, Collection[str]], Iterable[Link]]
@@ -168,3 +171,5 @@ class LinkKind(Record, kw_only=True):
     """Whether such a link is known to be broken without a look at an earlier state."""
     is_audited: bool = False
     """Whether such a link is known to be broken in a cluster whose other end was read."""
+    has_audited_doubts: bool = False
+    """Whether the doubts of `explain` also hold without a change, so that an audit has them."""

@@ -13,10 +13,12 @@ from kschedx.base.words import inflect, join_few_names
 from kschedx.changes.deploy.accounting import without_api_group
 from kschedx.changes.detection.links.change import ChangedObject, LinkedChange
 from kschedx.changes.detection.links.cluster import LinkedCluster
+from kschedx.changes.detection.links.ingress_classes import class_name_of, class_of
 from kschedx.changes.detection.links.link import BrokenLink, Link, LinkEnd, LinkState
 from kschedx.changes.detection.links.service_ports import same_port_in, target_of
-from kschedx.changes.verdicts.origin import SuspectField
+from kschedx.changes.verdicts.origin import RiskOrigin, SuspectField
 from kschedx.changes.verdicts.repairs import FieldValue, Repair
+from kschedx.changes.verdicts.risk import Doubt, DoubtCode
 from kschedx.model.api.core import Service, ServicePort
 from kschedx.model.api.meta import Object
 from kschedx.model.api.routes import GatewayRoute, GRPCRoute, HTTPRoute, Ingress
@@ -55,14 +57,20 @@ def _backends(route: Object | None) -> Iterator[_Backend]:
 def _port_for(route: Object, wanted: int | str, service: Service) -> ServicePort | None:
     """Return the port of a Service that a route means; None if the Service lacks it.
 
-    Upstream: ingress-nginx, internal/ingress/controller/controller.go serviceEndpoints, which also
-    accepts a targetPort.
+    For an Ingress, a targetPort counts too. `explain_target_port` asks whether its controller
+    accepts that.
     """
     ports = service.spec.ports
     matching = [port for port in ports if wanted in (port.port, port.name)]
     if isinstance(route, Ingress):
         matching += (port for port in ports if port.target_port == wanted)
     return matching[0] if matching else None
+
+
+def _is_only_target_port(wanted: int | str, service: Service) -> bool:
+    ports = service.spec.ports
+    is_port = any(wanted in (port.port, port.name) for port in ports)
+    return not is_port and any(port.target_port == wanted for port in ports)
 
 
 def _end_at(route: Object, path: Address, value: int | str) -> LinkEnd:
@@ -80,6 +88,13 @@ class _Key(NamedTuple):
     port: int | str = 0
 
 
+class _ClassKey(NamedTuple):
+    """A link to a targetPort. It is another link if the Ingress moves to another class."""
+
+    link: _Key
+    ingress_class: str
+
+
 class Routes(NamedTuple):
     """The links of some kinds of routes. Its methods are the parts of two rows of the table."""
 
@@ -90,7 +105,7 @@ class Routes(NamedTuple):
         old = changed.old
         new = changed.new
         if isinstance(old, Service) and isinstance(new, Service):
-            # A number that stays only as a targetPort counts too, for `lenient_ports.py`.
+            # A number that stays only as a targetPort counts too, for `explain_target_port`.
             lost = {port.port for port in old.spec.ports} - {port.port for port in new.spec.ports}
             return old.spec.type == "ExternalName" or bool(
                 lost or self._known_as(old) - self._known_as(new)
@@ -99,6 +114,17 @@ class Routes(NamedTuple):
         if isinstance(new, Service) and changed.cluster.is_invented:
             return True
         return self._has_new_backend(changed)
+
+    def may_rely_on_target_port(self, changed: ChangedObject) -> bool:
+        """Return whether a port may be lost, or an Ingress gets another class."""
+        old, new = changed.old, changed.new
+        if isinstance(old, Ingress) and isinstance(new, Ingress):
+            return class_name_of(old) != class_name_of(new) or self._has_new_backend(changed)
+        if isinstance(old, Service) and isinstance(new, Service):
+            names = (port.name for port in old.spec.ports if port.name)
+            if any(_is_only_target_port(name, new) for name in names):
+                return True
+        return self.may_lose_port(changed)
 
     def may_lose_service(self, changed: ChangedObject) -> bool:
         """Return whether a route gets a new backend, or a Service is deleted."""
@@ -119,6 +145,13 @@ class Routes(NamedTuple):
             return False
         old = {(backend.service, backend.port) for backend in _backends(changed.old)}
         return any((backend.service, backend.port) not in old for backend in _backends(changed.new))
+
+    def senders(
+        self, cluster: LinkedCluster, namespaces: Collection[str]
+    ) -> Iterator[tuple[ObjectName, ObjectName]]:
+        """Yield the Services of these namespaces that a route names, each with that route."""
+        for route, backend, _ in self._backends_in(cluster, namespaces):
+            yield backend.service, without_api_group(ObjectName.of(route))
 
     def _backends_in(
         self, cluster: LinkedCluster, namespaces: Collection[str]
@@ -151,6 +184,60 @@ class Routes(NamedTuple):
                 state,
             )
 
+    def find_target_port_links(
+        self, cluster: LinkedCluster, namespaces: Collection[str]
+    ) -> Iterator[Link]:
+        """Yield a link for each port that an Ingress finds. It is broken if it is a targetPort."""
+        for route, backend, service in self._backends_in(cluster, namespaces):
+            if not (isinstance(route, Ingress) and service and _has_known_ports(service)):
+                continue
+            if backend.port and _port_for(route, backend.port, service):
+                key = _Key(ObjectName.of(route), backend.service, backend.port)
+                is_broken = _is_only_target_port(backend.port, service)
+                yield Link(
+                    _ClassKey(key, class_name_of(route)),
+                    _end_at(route, backend.port_path, backend.port),
+                    LinkEnd(backend.service, SuspectField(("spec", "ports"))),
+                    LinkState.BROKEN if is_broken else LinkState.HOLDS,
+                )
+
+    def explain_target_port(
+        self, old: Link | None, new: Link, change: LinkedChange
+    ) -> BrokenLink | Doubt | None:
+        """Explain an Ingress that names a targetPort, unless its controller accepts that."""
+        assert isinstance(new.key, _ClassKey)
+        key = new.key.link
+        route = self._route_in(change.after, key.route)
+        service = change.after.get(Service, key.service.namespace, key.service.name)
+        assert isinstance(route, Ingress)
+        assert service is not None
+        if _is_left_alone(service, change):
+            return None
+        class_name, controller = class_of(route, change)
+        if controller and controller.accepts_target_port:
+            return None
+        meant = _port_for(route, key.port, service)
+        assert meant is not None
+        fact = f"it asks for {key.port}, which is only the targetPort of port {meant.port}"
+        if controller is None:
+            whose = f"the controller of class {class_name}" if class_name else "its controller"
+            origin = RiskOrigin(
+                key.route if key.route in change.written or not change.written else key.service,
+                f"{key.route} may not reach {key.service}",
+                f"{fact}, and it is not known whether {whose} accepts that",
+                about=f"targetPort {key.port} of {key.service} in {key.route}",
+            )
+            return Doubt.of(origin, DoubtCode.TRAFFIC, is_about_outcome=False)
+        backends = [each for each in _backends(route) if (each.service, each.port) == key[1:]]
+        return BrokenLink(
+            (_port_repair(route, backends, meant),),
+            source=new.source,
+            target=_end_of_port(key.service, meant),
+            stayed_behind=new.source,
+            clause=f"{key.route} would {'stop reaching' if old else 'not reach'} {key.service}",
+            cause=f"{fact}, and {controller.name} does not accept that",
+        )
+
     def find_service_links(
         self, cluster: LinkedCluster, namespaces: Collection[str]
     ) -> Iterator[Link]:
@@ -182,11 +269,12 @@ class Routes(NamedTuple):
         service = change.after.get(Service, name.namespace, name.name)
         assert route is not None
         assert service is not None
-        may_be_updated = name not in change.written and change.may_make_services_in(name.namespace)
-        if may_be_updated or _is_switched_off(service, change.after):
+        if _is_left_alone(service, change):
             return None
 
         earlier = change.before.get(Service, name.namespace, name.name)
+        if old and earlier and _has_failed_on_target_port(route, key.port, earlier, change):
+            return None
         was = earlier and _port_for(route, key.port, earlier)
         ports = service.spec.ports
         shown = without_api_group(key.route)
@@ -294,6 +382,23 @@ def _has_known_ports(service: Service) -> bool:
     """
     ports = service.spec.ports
     return service.spec.type != "ExternalName" and bool(ports) and all(port.port for port in ports)
+
+
+def _is_left_alone(service: Service, change: LinkedChange) -> bool:
+    """Return whether the ports of a Service do not count, as its app is off or they may change."""
+    name = ObjectName.of(service)
+    may_be_updated = name not in change.written and change.may_make_services_in(name.namespace)
+    return may_be_updated or _is_switched_off(service, change.after)
+
+
+def _has_failed_on_target_port(
+    route: Object, wanted: int | str, service: Service, change: LinkedChange
+) -> bool:
+    """Return whether an Ingress names a targetPort, which its controller is known to refuse."""
+    if not (isinstance(route, Ingress) and _is_only_target_port(wanted, service)):
+        return False
+    controller = class_of(route, change).controller
+    return controller is not None and not controller.accepts_target_port
 
 
 def _is_switched_off(service: Service, cluster: LinkedCluster) -> bool:

@@ -10,7 +10,7 @@ from typing import Final, NamedTuple
 
 from kschedx.base.words import join_names
 from kschedx.changes.deploy.accounting import without_api_group
-from kschedx.changes.detection.links.change import LinkedChange
+from kschedx.changes.detection.links.change import ChangedObject, LinkedChange
 from kschedx.changes.detection.links.cluster import LinkedCluster, PodSource
 from kschedx.changes.detection.links.link import BrokenLink, Link, LinkEnd, LinkState
 from kschedx.changes.verdicts.origin import SuspectField
@@ -64,6 +64,14 @@ class Candidate(NamedTuple):
             if may_match(selector, {**kept, **self.subject.template.metadata.labels}):
                 return True
         return False
+
+
+def brings_new_pods(changed: ChangedObject) -> bool:
+    """Return whether a selector may find pods that it has not found before."""
+    old, new = changed.old, changed.new
+    if isinstance(old, Workload) and isinstance(new, Workload) and new.replicas > old.replicas == 0:
+        return True
+    return new is not None and changed.changes_pod_labels
 
 
 def pod_candidates(

@@ -24,6 +24,7 @@ from kschedx.changes.detection.facts import SelectsOldRevision
 from kschedx.changes.detection.links.change import ChangedObject, LinkedChange
 from kschedx.changes.detection.links.cluster import LinkedCluster
 from kschedx.changes.detection.links.link import Link, LinkEnd, LinkState, LostEndpoints
+from kschedx.changes.detection.links.used_services import user_of
 from kschedx.changes.detection.service_doubts import port_field, service_doubt
 from kschedx.changes.verdicts.doubt_subject import Uncertainty
 from kschedx.changes.verdicts.origin import RiskOrigin, SuspectField
@@ -92,8 +93,13 @@ def explain(old: Link | None, new: Link, change: LinkedChange) -> LostEndpoints 
     return service.explain(new.key, is_rolled_out=False) if service else None
 
 
-def explain_later_loss(old: Link | None, new: Link, change: LinkedChange) -> Doubt | None:
-    """Explain a loss that the old pods of a stuck rollout hide until it is unblocked."""
+def explain_later_loss(
+    old: Link | None, new: Link, change: LinkedChange
+) -> LostEndpoints | Doubt | None:
+    """Explain a loss that the old pods of a stuck rollout hide until it is unblocked.
+
+    It is a risk if a route or an address names the Service, and otherwise a doubt.
+    """
     assert isinstance(new.key, _Key)
     service = _KeptService.of(new.key.service, change)
     if service is None or not service.has_stuck_workload or service.is_broken_already:
@@ -101,6 +107,10 @@ def explain_later_loss(old: Link | None, new: Link, change: LinkedChange) -> Dou
     loss = service.explain(new.key, is_rolled_out=True)
     if not isinstance(loss, LostEndpoints):
         return None
+    if user := user_of(new.key.service, change.after):
+        headline = f"{loss.origin.headline} once the rollout completes"
+        label = f"{loss.origin.label}, and {user} sends to the Service"
+        return replace(loss, origin=replace(loss.origin, headline=headline, label=label))
     what = "would lose endpoints once the rollout completes"
     return service_doubt(
         service.old, what, loss.origin.label, subject=Uncertainty.LATER_ENDPOINTS.of()

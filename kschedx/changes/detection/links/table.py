@@ -13,14 +13,17 @@ from kschedx.changes.detection.links import (
     autoscalers,
     bindings,
     budgets,
+    foreign_pods,
     monitors,
     mounts,
     network_policies,
     new_services,
     probes,
+    rival_autoscalers,
     routes,
     services,
     target_ports,
+    used_services,
 )
 from kschedx.changes.detection.links.link import LinkCode, LinkKind, Moment
 from kschedx.changes.verdicts.risk import Verdict
@@ -44,7 +47,8 @@ LINK_KINDS: Final[Sequence[LinkKind]] = (
         explain=services.explain,
         moment=Moment.SIMULATED,
     ),
-    # The same, if the old pods of a stuck rollout hide the loss. That is a doubt.
+    # The same, if the old pods of a stuck rollout hide the loss. That is a doubt, unless the
+    # Service is in use.
     LinkKind(
         code=LinkCode.SERVICE_PODS,
         verdict=Verdict.NOT_CHECKED,
@@ -53,6 +57,16 @@ LINK_KINDS: Final[Sequence[LinkKind]] = (
         find=services.find_links,
         explain=services.explain_later_loss,
         moment=Moment.UNBLOCKED,
+    ),
+    # A Service that is in use to any pod. Only an audit has this row.
+    LinkKind(
+        code=LinkCode.USED_SERVICE,
+        verdict=Verdict.CAUTION,
+        is_touched_by=used_services.is_touched_by,
+        reads=(),
+        find=used_services.find_links,
+        explain=used_services.explain,
+        is_audited=True,
     ),
     # A route to the port of a Service.
     LinkKind(
@@ -75,6 +89,18 @@ LINK_KINDS: Final[Sequence[LinkKind]] = (
         crosses_namespaces=True,
         is_certain=True,
         is_audited=True,
+    ),
+    # An Ingress to a targetPort, which only some controllers take for the port.
+    LinkKind(
+        code=LinkCode.ROUTE_PORT,
+        verdict=Verdict.UNSAFE,
+        is_touched_by=routes.INGRESSES.may_rely_on_target_port,
+        reads=(Ingress, Service),
+        find=routes.INGRESSES.find_target_port_links,
+        explain=routes.INGRESSES.explain_target_port,
+        is_certain=True,
+        is_audited=True,
+        has_audited_doubts=True,
     ),
     # A route to a Service.
     LinkKind(
@@ -152,6 +178,15 @@ LINK_KINDS: Final[Sequence[LinkKind]] = (
         find=new_services.find_links,
         explain=new_services.explain,
     ),
+    # A Service to the pods of a further workload, which lack its ports.
+    LinkKind(
+        code=LinkCode.FOREIGN_PODS,
+        verdict=Verdict.CAUTION,
+        is_touched_by=foreign_pods.is_touched_by,
+        reads=(),
+        find=foreign_pods.find_links,
+        explain=foreign_pods.explain,
+    ),
     # A claim among a workload's volumes to a container that mounts it.
     LinkKind(
         code=LinkCode.CLAIM_MOUNT,
@@ -216,6 +251,17 @@ LINK_KINDS: Final[Sequence[LinkKind]] = (
         explain=autoscalers.explain_missing_request,
         is_audited=True,
         explain_unknown=autoscalers.explain_unread_metrics,
+    ),
+    # An autoscaler to pods that no other one may measure.
+    LinkKind(
+        code=LinkCode.AUTOSCALER_PODS,
+        verdict=Verdict.CAUTION,
+        is_touched_by=rival_autoscalers.is_touched_by,
+        reads=(),
+        find=rival_autoscalers.find_links,
+        explain=rival_autoscalers.explain,
+        is_certain=True,
+        is_audited=True,
     ),
     # An address in a variable or an argument to a Service.
     LinkKind(

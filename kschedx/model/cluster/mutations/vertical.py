@@ -81,7 +81,11 @@ def with_same_target(
     """Return an autoscaler and all others with the same target, sorted by name."""
     items = snapshot.in_namespace(VerticalPodAutoscaler, autoscaler.namespace)
     target = autoscaler.spec.target_ref
-    return [item for _, item in sorted(items.items()) if item.spec.target_ref == target]
+    return [
+        item
+        for _, item in sorted(items.items())
+        if (item.spec.target_ref.kind, item.spec.target_ref.name) == (target.kind, target.name)
+    ]
 
 
 def _lacks_webhook(snapshot: Snapshot) -> bool:

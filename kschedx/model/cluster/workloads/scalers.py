@@ -7,14 +7,15 @@ such as KEDA's ScaledObject.
 
 from collections.abc import Mapping
 
-from kschedx.model.api.horizontal_autoscaler import HorizontalPodAutoscaler
-from kschedx.model.api.meta import Object
+from kschedx.model.api.horizontal_autoscaler import HorizontalPodAutoscaler, ScaleTarget
+from kschedx.model.api.meta import Object, OwnerReference
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.wording.references import ObjectIdentity
 from kschedx.model.cluster.workloads.ownership import Owner
 from kschedx.model.ecosystem.replica_scalers import scaler_behind
 from kschedx.model.snapshot.kinds import WORKLOADS_BY_NAME
-from kschedx.model.snapshot.snapshot import Snapshot
+from kschedx.model.snapshot.scale_targets import scaled_kinds
+from kschedx.model.snapshot.snapshot import Snapshot, kind_of_owner
 
 
 def scaler_of(target: ObjectIdentity, snapshot: Snapshot) -> HorizontalPodAutoscaler | None:
@@ -23,23 +24,24 @@ def scaler_of(target: ObjectIdentity, snapshot: Snapshot) -> HorizontalPodAutosc
     for _, scaler in sorted(snapshot.all(HorizontalPodAutoscaler).items()):
         reference = scaler.spec.scale_target_ref
         has_name = scaler.namespace == target.namespace and reference.name == target.name
-        if reference.refers_to_kind(kind) and has_name:
+        if has_name and reference.refers_to_kind(kind) and _has_group_of(target.kind, reference):
             return scaler
     return None
+
+
+def _has_group_of(kind: str, reference: ScaleTarget) -> bool:
+    """Return whether a reference has the API group of a kind; True if that is not known."""
+    return kind not in WORKLOADS_BY_NAME or WORKLOADS_BY_NAME[kind] in scaled_kinds(reference)
 
 
 def workload_scaled_by(
     scaler: HorizontalPodAutoscaler, workloads: Mapping[Owner, Workload]
 ) -> Workload | None:
-    """Return the workload that the HPA's `scaleTargetRef` names; None if there is none.
-
-    OpenKruise's StatefulSet has the same kind as that of Kubernetes. Both cannot have one name,
-    as their pods would have the same names too.
-    """
+    """Return the workload that the HPA's `scaleTargetRef` names; None if there is none."""
     reference = scaler.spec.scale_target_ref
-    for kind in WORKLOADS_BY_NAME:
-        item = workloads.get(Owner(kind, scaler.namespace, reference.name))
-        if item is not None and reference.refers_to_kind(kind.partition(".")[0]):
+    for kind in scaled_kinds(reference):
+        item = workloads.get(Owner(kind.kind_name, scaler.namespace, reference.name))
+        if item is not None:
             return item
     return None
 
@@ -49,7 +51,16 @@ def scaler_of_owner(workload: Object, snapshot: Snapshot) -> HorizontalPodAutosc
     owner = workload.metadata.controller
     if owner is None:
         return scaler_of(ObjectIdentity.of(workload), snapshot)
-    return scaler_of(ObjectIdentity(owner.kind, workload.namespace, owner.name), snapshot)
+    return scaler_of_reference(owner, workload.namespace, snapshot)
+
+
+def scaler_of_reference(
+    owner: OwnerReference, namespace: str, snapshot: Snapshot
+) -> HorizontalPodAutoscaler | None:
+    """Return the HPA of the object that an owner reference names; None if there is none."""
+    known = kind_of_owner(owner)
+    kind = known.name if known else owner.kind
+    return scaler_of(ObjectIdentity(kind, namespace, owner.name), snapshot)
 
 
 def scaler_name(scaler: HorizontalPodAutoscaler) -> str:

@@ -107,6 +107,29 @@ class Case:
             assert_fix_1_mends(self, folder)
 
 
+def audit_of(case, folder):
+    """Return the assessment of `check --all` for the cluster in which the base of a case runs."""
+    case.write(folder)
+    cluster = str(folder / "cluster.json")
+    return assessment_of("check", "--no-config", "--all", "-f", cluster, "--complete")
+
+
+def deployment(name, labels, ports="", replicas=2, env=""):
+    """Return the replacement that adds a Deployment. Its pods have these labels, and `role`."""
+    return added(f"""apiVersion: apps/v1
+kind: Deployment
+metadata: {{name: {name}, namespace: shop}}
+spec:
+  replicas: {replicas}
+  selector: {{matchLabels: {{{labels}, role: {name}}}}}
+  template:
+    metadata: {{labels: {{{labels}, role: {name}}}}}
+    spec:
+      containers:
+      - {{name: side, image: "{name}:1", ports: [{ports}], env: [{env}],
+          resources: {{requests: {{cpu: 50m}}}}}}""")
+
+
 def replaced(text, replacements):
     for old, new in replacements:
         assert text.count(old) == 1, old

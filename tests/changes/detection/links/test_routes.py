@@ -67,7 +67,6 @@ CASES = {
     ),
     "both ports move": Case(SERVICE_PORT, ingress_port("number: 8000")),
     "a port that the Ingress knows by number is renamed": Case(RENAMED_PORT),
-    "an Ingress names the targetPort": Case(ingress_port("number: 8080")),
     "an annotation has the backend": Case(SLIP, ingress_port("name: use-annotation")),
     "a backend without weight": Case(route("port: 81, weight: 0")),
     "a backend of another kind": Case(route("port: 81, kind: Backend, group: example.com")),
