@@ -15,7 +15,7 @@ from typing import Final, NamedTuple
 
 from kschedx.base.nested_values import value_at
 from kschedx.base.record import Record, replace
-from kschedx.changes.deploy.target import Target
+from kschedx.changes.deploy.target import CHANGED, Target
 from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.verdicts.risk import Risk, RiskCode
 from kschedx.model.api.core import Service, ServicePort
@@ -110,6 +110,13 @@ class Endpoints(Record, dict=True):
         stuck = {risk.workload for risk in risks if risk.code is RiskCode.STUCK and risk.is_certain}
         stuck.update(self.change.stopped_workloads)
         stuck.update(pods.name for pods in self.change.new_pods if pods.claim_conflicts)
+        # The risk of a simulated rollout is not among those of the parts.
+        stuck.update(
+            name
+            for name in self.change.workloads_lacking_pods
+            if name in self._targets and self._targets[name].difference == CHANGED
+            if name not in self.change.rollouts_to_come
+        )
         down = {risk.workload for risk in risks if risk.effect and risk.effect.has_outage}
         return frozenset(filter(None, stuck - down))
 
@@ -130,12 +137,13 @@ class Endpoints(Record, dict=True):
         }
 
     def _successor(self, name: ObjectName, pod: Pod) -> Backend:
-        """Return the pod that replaces `pod` in a rollout which the simulation has left out.
+        """Return the pod that replaces `pod` in a rollout which is stuck, or is not simulated.
 
         If the workload `name` has no such rollout, return `pod` itself.
         """
         target = self._targets.get(name)
-        if target is None or name not in self.change.rollouts_to_come:
+        is_to_come = name in self.change.rollouts_to_come or name in self.stuck_workloads
+        if target is None or not is_to_come:
             return Backend(name, pod)
         old = template_of(target.stored or target.item)
         new = target.template

@@ -51,7 +51,8 @@ def _has_port_of(service: Service, pods: PodSource) -> bool:
 def find_links(cluster: LinkedCluster, namespaces: Collection[str]) -> Iterator[Link]:
     """Yield a link for each workload that a Service selects.
 
-    It is broken if its pods declare only other ports, while the Service has pods that fit.
+    It is broken if its pods declare only other ports, while the Service has pods that fit. If none
+    fit, it is unknown, as all of them may listen on a port that they do not declare.
     """
     for namespace in namespaces:
         for service in cluster.objects(Service, namespace):
@@ -66,8 +67,9 @@ def find_links(cluster: LinkedCluster, namespaces: Collection[str]) -> Iterator[
             )
             source = LinkEnd(name, SuspectField(("spec", "selector")))
             for pods in selected:
-                is_foreign = is_served and pods.key not in fitting and declared_ports(pods.spec)
-                state = LinkState.BROKEN if is_foreign else LinkState.HOLDS
+                state = LinkState.BROKEN if is_served else LinkState.UNKNOWN
+                if pods.key in fitting or not declared_ports(pods.spec):
+                    state = LinkState.HOLDS
                 yield Link(_Key(name, pods.key), source, LinkEnd(pods.name), state)
 
 
@@ -94,6 +96,7 @@ def explain(old: Link | None, new: Link, change: LinkedChange) -> BrokenLink | N
     else:
         stayed_behind = labels if earlier else new.source
         repair = Repair(action=f"give {described} labels that {selected_labels} does not match")
+    is_partial = new.state is LinkState.BROKEN
     wanted = noun_and_names("port", list(map(str, numbers)))
     declared = dict.fromkeys(str(port.number) for port in declared_ports(pods.spec))
     return BrokenLink(
@@ -101,11 +104,27 @@ def explain(old: Link | None, new: Link, change: LinkedChange) -> BrokenLink | N
         source=new.source,
         target=labels,
         stayed_behind=stayed_behind,
-        clause=f"some requests to {name} may fail",
-        cause=f"its selector {selected_labels} also matches {described}, with only "
+        clause=f"{'some' if is_partial else 'the'} requests to {name} may fail",
+        cause=f"its selector {selected_labels} {'also' if is_partial else 'now'} matches "
+        f"{described}, with only "
         f"{noun_and_names('port', list(declared))}, and it sends to {wanted}",
         is_certain=False,
     )
+
+
+def explain_switch(old: Link | None, new: Link, change: LinkedChange) -> BrokenLink | None:
+    """Explain a Service that leaves running pods which declare its port for pods that do not."""
+    name = new.source.object
+    earlier = change.before.get(Service, name.namespace, name.name)
+    service = change.after.get(Service, name.namespace, name.name)
+    if not (earlier and earlier.has_endpoints and service):
+        return None
+    if earlier.spec.selector == service.spec.selector:
+        return None
+    # If the earlier workload is gone or is relabelled, this is its port, which has moved.
+    if not any(_has_port_of(service, pods) for pods in selected_pods(earlier, change.after)):
+        return None
+    return explain(old, new, change)
 
 
 def _earlier_selector(earlier: Service, service: Service) -> Repair:

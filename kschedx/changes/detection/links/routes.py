@@ -113,13 +113,13 @@ class Routes(NamedTuple):
         # In an assumed cluster, a new Service may replace one of a chart that was not rendered.
         if isinstance(new, Service) and changed.cluster.is_invented:
             return True
-        return self._has_new_backend(changed)
+        return self.has_new_backend(changed)
 
     def may_rely_on_target_port(self, changed: ChangedObject) -> bool:
         """Return whether a port may be lost, or an Ingress gets another class."""
         old, new = changed.old, changed.new
         if isinstance(old, Ingress) and isinstance(new, Ingress):
-            return class_name_of(old) != class_name_of(new) or self._has_new_backend(changed)
+            return class_name_of(old) != class_name_of(new) or self.has_new_backend(changed)
         if isinstance(old, Service) and isinstance(new, Service):
             names = (port.name for port in old.spec.ports if port.name)
             if any(_is_only_target_port(name, new) for name in names):
@@ -129,7 +129,7 @@ class Routes(NamedTuple):
     def may_lose_service(self, changed: ChangedObject) -> bool:
         """Return whether a route gets a new backend, or a Service is deleted."""
         is_deleted_service = isinstance(changed.old, Service) and changed.new is None
-        return is_deleted_service or self._has_new_backend(changed)
+        return is_deleted_service or self.has_new_backend(changed)
 
     def _known_as(self, service: Service) -> set[int | str]:
         """Return the values by which such a route can name a port of a Service."""
@@ -140,7 +140,7 @@ class Routes(NamedTuple):
             values.update(port.target_port for port in ports if port.target_port)
         return values
 
-    def _has_new_backend(self, changed: ChangedObject) -> bool:
+    def has_new_backend(self, changed: ChangedObject) -> bool:
         if not isinstance(changed.new, self.kinds):
             return False
         old = {(backend.service, backend.port) for backend in _backends(changed.old)}
@@ -151,7 +151,7 @@ class Routes(NamedTuple):
     ) -> Iterator[tuple[ObjectName, ObjectName]]:
         """Yield the Services of these namespaces that a route names, each with that route."""
         for route, backend, _ in self._backends_in(cluster, namespaces):
-            yield backend.service, without_api_group(ObjectName.of(route))
+            yield backend.service, ObjectName.of(route)
 
     def _backends_in(
         self, cluster: LinkedCluster, namespaces: Collection[str]

@@ -68,6 +68,16 @@ LINK_KINDS: Final[Sequence[LinkKind]] = (
         explain=used_services.explain,
         is_audited=True,
     ),
+    # The same, if a route or an address moves there from a Service that has pods.
+    LinkKind(
+        code=LinkCode.USED_SERVICE,
+        verdict=Verdict.CAUTION,
+        is_touched_by=used_services.names_new_service,
+        reads=(),
+        find=used_services.find_uses,
+        explain=used_services.explain_move,
+        is_certain=True,
+    ),
     # A route to the port of a Service.
     LinkKind(
         code=LinkCode.ROUTE_PORT,
@@ -186,6 +196,7 @@ LINK_KINDS: Final[Sequence[LinkKind]] = (
         reads=(),
         find=foreign_pods.find_links,
         explain=foreign_pods.explain,
+        explain_unknown=foreign_pods.explain_switch,
     ),
     # A claim among a workload's volumes to a container that mounts it.
     LinkKind(

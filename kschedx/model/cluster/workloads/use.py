@@ -17,13 +17,14 @@ from kschedx.model.api.vertical_autoscaler import VerticalPodAutoscaler, VpaUpda
 from kschedx.model.cluster.clock import seconds_between
 from kschedx.model.cluster.mutations.vertical import autoscaler_of, with_same_target
 from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.wording.references import ObjectIdentity
 from kschedx.model.cluster.workloads.ownership import (
     Owner,
     pods_of,
     template_owner,
     top_controller_of,
 )
-from kschedx.model.cluster.workloads.scalers import scaler_of_reference
+from kschedx.model.cluster.workloads.scalers import scaler_of, scaler_of_reference
 from kschedx.model.snapshot.snapshot import Snapshot
 
 MEASURED_RESOURCES: Final = (CPU, MEMORY)
@@ -192,10 +193,10 @@ def was_oom_killed(pod: Pod, container: str) -> bool:
 
 def _has_hpa_for(resource: str, pod: Pod, snapshot: Snapshot) -> bool:
     """Return whether an HPA may scale the pod's workload by its utilization of the resource."""
-    for owner in (template_owner(pod, snapshot), top_controller_of(pod, snapshot)):
-        if not owner:
-            continue
-        scaler = scaler_of_reference(owner, pod.namespace, snapshot)
-        if scaler and scaler.may_scale_on_utilization(resource):
-            return True
-    return False
+    workload = template_owner(pod, snapshot)
+    top = top_controller_of(pod, snapshot)
+    scalers = (
+        workload and scaler_of(ObjectIdentity.of(workload), snapshot),
+        top and scaler_of_reference(top, pod.namespace, snapshot),
+    )
+    return any(scaler and scaler.may_scale_on_utilization(resource) for scaler in scalers)

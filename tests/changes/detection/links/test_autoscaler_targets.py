@@ -43,7 +43,7 @@ def test_only_an_autoscaler_that_finds_its_workload_undoes_a_scaling(
     Case(before=[version(text)]).write(tmp_path)
     source = "-f", str(tmp_path / "cluster.json"), "--complete"
     if is_saved:
-        ask("snapshot", *source, "-o", str(tmp_path / "saved.json"))
+        ask("snapshot", *source, str(tmp_path / "saved.json"))
         source = "-f", str(tmp_path / "saved.json")
 
     assessment = assessment_of("try", *source, "kubectl -n shop scale deploy/store --replicas=9")

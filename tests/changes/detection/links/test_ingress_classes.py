@@ -70,7 +70,8 @@ def test_a_port_that_stays_only_as_a_target_is_lost(tmp_path):
 
 def test_a_move_to_a_strict_class_breaks_the_link(tmp_path):
     moved = "ClassName: nginx", "ClassName: alb"
-    case = Case(moved, before=[of_class("nginx"), TO_TARGET], verdict="unsafe", says="AWS")
+    before = [of_class("nginx"), TO_TARGET, defined("alb", ALB)]
+    case = Case(moved, before=before, verdict="unsafe", says="AWS")
 
     case.verify(tmp_path)
 

@@ -8,6 +8,7 @@ from tests.changes.detection.links.app import (
     BY_NAME,
     NO_AUTOSCALER,
     Case,
+    added,
     assessment_of,
     audit_of,
     deployment,
@@ -37,6 +38,10 @@ FURTHER_PODS = {
                 deployment("mailer", "app: store", METRICS),
             ],
         ),
+        True,
+    ),
+    "a selector for those pods alone": (
+        Case(selector("app: mail"), before=[deployment("mailer", "app: mail", METRICS)]),
         True,
     ),
     "a canary": (Case(deployment("mailer", "app: store", "{containerPort: 8080}")), False),
@@ -109,6 +114,21 @@ def test_an_audit_needs_the_pods_and_the_workloads(unread, tmp_path):
     file.write_text(json.dumps(dump))
 
     assert not links_in(assessment_of("check", "--no-config", "--all", "-f", str(file)))
+
+
+@pytest.mark.parametrize("command", ALL)
+@pytest.mark.parametrize(("labels", "count"), [("app: stroe", 1), ("tier: front", 0)])
+def test_a_route_moves_to_a_service_without_pods(labels, count, command, tmp_path):
+    service = added(f"""apiVersion: v1
+kind: Service
+metadata: {{name: front, namespace: shop}}
+spec: {{selector: {{{labels}}}, ports: [{{port: 80, targetPort: 8080}}]}}""")
+    case = Case(service, ("service: {name: store", "service: {name: front"))
+
+    links = links_in(assessment_of(*case.commands(tmp_path)[command]))
+
+    says = "moves from Service store to Service front, whose selector app=stroe matches no pod"
+    assert [says in link["message"] for link in links] == [True] * count
 
 
 TRACK = [
