@@ -113,5 +113,6 @@ def endpoints_risk(lost: LostEndpoints, change: LinkedChange) -> Risk:
     else:
         origin = replace(lost.origin, object=lost.workload, about=str(service))
     risk = Risk.of(RiskCode.NO_ENDPOINTS, RiskTopic.NO_ENDPOINTS, origin)
-    subject = RiskSubject.of(Aspect.SERVICE, service)
+    phases = () if lost.phase == "now" else (lost.phase,)
+    subject = RiskSubject.of(Aspect.SERVICE, service, *phases)
     return replace(risk, workload=None, affected_objects=(service,), subject=subject)

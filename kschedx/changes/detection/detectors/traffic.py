@@ -6,7 +6,7 @@ names the Service, and otherwise a doubt. `links/services.py` finds a link that 
 """
 
 from collections.abc import Iterator, Sequence
-from typing import Final, NamedTuple
+from typing import Final, Literal, NamedTuple
 
 from kschedx.base.record import replace
 from kschedx.changes.deploy.target import CHANGED, Target
@@ -41,6 +41,7 @@ class _Loss(NamedTuple):
     """What is reported if nothing is known to use the Service."""
     origin: RiskOrigin
     workload: ObjectName
+    phase: Literal["now", "gap"]
 
 
 def detect(change: ChangeResult) -> Iterator[Issue]:
@@ -62,10 +63,11 @@ def _issues_by_use(losses: Sequence[_Loss], change: ChangeResult) -> Iterator[Is
     from kschedx.changes.detection.links.used_services import user_of
 
     linked = LinkedChange.of(change)
-    for doubt, origin, workload in losses:
+    for doubt, origin, workload, phase in losses:
         if user := user_of(origin.object, linked.after):
             label = f"{origin.label}, and {user} sends to the Service"
-            yield endpoints_risk(LostEndpoints(replace(origin, label=label), workload), linked)
+            lost = LostEndpoints(replace(origin, label=label), workload, phase)
+            yield endpoints_risk(lost, linked)
         else:
             yield doubt
 
@@ -219,7 +221,7 @@ def _doubt_about_kept(
         facts=Repairable((repair,) if repair else ()),
         suspect_fields=(replace(field, object=name),),
     )
-    return _Loss(doubt, origin, workload)
+    return _Loss(doubt, origin, workload, "gap")
 
 
 def _port_for_both(
@@ -281,7 +283,7 @@ def _doubts_without_cluster(service: Service, endpoints: Endpoints) -> Iterator[
                 field = SuspectField(("spec", "selector", key), object=name)
                 headline = f"{name} would lose all its endpoints"
                 loss = RiskOrigin(name, headline, why, suspect_fields=(field,))
-                yield _Loss(doubt, loss, workload)
+                yield _Loss(doubt, loss, workload, "now")
             else:
                 yield doubt
         else:

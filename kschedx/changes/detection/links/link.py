@@ -6,7 +6,7 @@ its `target`. If a change moves only the container's port, the source has "staye
 
 from collections.abc import Callable, Collection, Hashable, Iterable
 from enum import Enum, StrEnum, auto
-from typing import Self
+from typing import Literal, Self
 
 from kschedx.base.record import Record
 from kschedx.changes.detection.links.change import ChangedObject, LinkedChange
@@ -94,6 +94,8 @@ class LostEndpoints(Record):
     origin: RiskOrigin
     """The words and the suspect fields. Its object is the Service."""
     workload: ObjectName
+    phase: Literal["now", "later", "gap"] = "now"
+    """When the endpoints are lacking. A fix that leads from one phase to another does new harm."""
 
 
 LinkFinding = BrokenLink | LostEndpoints | Doubt

@@ -110,7 +110,8 @@ def explain_later_loss(
     if user := user_of(new.key.service, change.after):
         headline = f"{loss.origin.headline} once the rollout completes"
         label = f"{loss.origin.label}, and {user} sends to the Service"
-        return replace(loss, origin=replace(loss.origin, headline=headline, label=label))
+        origin = replace(loss.origin, headline=headline, label=label)
+        return LostEndpoints(origin, loss.workload, "later")
     what = "would lose endpoints once the rollout completes"
     return service_doubt(
         service.old, what, loss.origin.label, subject=Uncertainty.LATER_ENDPOINTS.of()

@@ -1,4 +1,4 @@
-"""One slip is one finding, at the field that has it. What is only assumed is said."""
+"""One slip is one finding, at the field that has it. What is not known is said."""
 
 import pytest
 
@@ -68,7 +68,7 @@ HAS_TARGET = "port: 80, targetPort", "port: 8080, targetPort"
 
 
 @pytest.mark.parametrize(
-    ("case", "is_assumed"),
+    ("case", "is_doubted"),
     [
         (Case(HAS_TARGET[::-1], before=[HAS_TARGET, ASKS_FOR_TARGET]), True),
         (Case(ASKS_FOR_TARGET), True),
@@ -76,9 +76,9 @@ HAS_TARGET = "port: 80, targetPort", "port: 8080, targetPort"
         (Case(("store.example.com", "example.com"), before=[ASKS_FOR_TARGET]), False),
     ],
 )
-def test_an_ingress_that_newly_names_a_target_port_is_an_assumption(case, is_assumed, tmp_path):
+def test_an_ingress_that_newly_names_a_target_port_is_a_doubt(case, is_doubted, tmp_path):
     for command in case.commands(tmp_path).values():
         text = " ".join(ask(*command).out.split())
 
-        assert "OK: " in text
-        assert ("Ingress shop/store accepts 8080, which is only a targetPort" in text) == is_assumed
+        assert ("Not checked: " if is_doubted else "OK: ") in text
+        assert ("it asks for 8080, which is only the targetPort" in text) == is_doubted

@@ -193,6 +193,16 @@ def test_a_loss_after_a_stuck_rollout_is_a_risk_if_the_service_is_in_use(is_used
     assert "once the rollout completes" in (*risks, *doubts)[0]
 
 
+def test_a_fix_that_lets_the_rollout_complete_admits_the_loss(tmp_path):
+    case = Case(NEW_LABEL, ("memory: 256Mi", "memory: 999Gi"), before=TRACK)
+    *command, script = case.commands(tmp_path)["try"]
+
+    fixes = json.loads(ask(*command, "-o", "json", script).out)["fixes"]
+
+    fix = next(each for each in fixes if each["action"].startswith("Lower the memory"))
+    assert any("would lose all its endpoints" in row["text"] for row in fix["rows"])
+
+
 @pytest.mark.parametrize(("before", "verdict"), [([], "unsafe"), ([NO_INGRESS], "not-checked")])
 def test_without_a_cluster_a_rollout_leaves_the_selected_hash(before, verdict, tmp_path):
     by_hash = selector("app: store, pod-template-hash: 5d8f7b6c9")

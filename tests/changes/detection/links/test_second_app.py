@@ -71,6 +71,7 @@ CASES = {
     "ingress names the target port": Change(
         (SITE, "{name: site, port: 80, targetPort: 3000}"),
         ("port: {name: site}", "port: {number: 3000}"),
+        verdict="not-checked",  # it has no class
     ),
     "route across namespaces loses its port": Change(PUBLIC, verdict="unsafe", names="HTTPRoute"),
     "route moves with its port": Change(
