@@ -16,6 +16,7 @@ from kschedx.model.api.pod import _IMPLIED_BY_READY
 from kschedx.model.api.storage import PersistentVolumeClaim
 from kschedx.model.ecosystem.tool_options import ARGO_CD_FORCE
 from kschedx.model.snapshot.admission.object_options import ObjectOptions
+from kschedx.model.snapshot.listed_objects import lists_to_save
 from kschedx.model.snapshot.served_api import SAVED_KIND, encode_api
 from tests.changes.detection.recordings import risks_of, tried
 
@@ -98,7 +99,7 @@ def test_old_snapshot_is_read_without_loss(name: str, capsys: pytest.CaptureFixt
     opened = snapshot.objects
     served = [item for item in items if item["kind"] == SAVED_KIND]
 
-    assert list(map(json.loads, encode_api(snapshot.api))) == served
+    assert list(map(json.loads, encode_api(snapshot.api, lists_to_save(snapshot)))) == served
     written = content((i["kind"], as_rules_read_it(i)) for i in items if i not in served)
     read = content(
         (kind.__name__, json.loads(msgspec.json.encode(facts_to_annotations(item))))

@@ -20,6 +20,7 @@ from kschedx.model.api.object_references import GATEWAY_API, references_in
 from kschedx.model.ecosystem.custom_resources import ResourcePurpose, purpose_of
 from kschedx.model.snapshot.admission.requirements import CONFIG_KINDS
 from kschedx.model.snapshot.coverage import Gap
+from kschedx.model.snapshot.kinds import LINK_END_BY_NAME
 from kschedx.model.snapshot.listed_objects import API_SERVICE, searched_custom_kinds
 from kschedx.model.snapshot.served_api import ServedKind
 from kschedx.model.snapshot.snapshot import Snapshot
@@ -49,6 +50,8 @@ def kinds_to_list(changes: Iterable[NetChange], cluster: Snapshot) -> list[Serve
         kinds.append(API_SERVICE)
     if names:  # a custom resource may also run its pods as an account that loses rights
         kinds += searched_custom_kinds(cluster)
+    if names == {Service.kind_name}:  # the table of links reads the routes and monitors itself
+        kinds = [kind for kind in kinds if f"{kind.kind}.{kind.group}" not in LINK_END_BY_NAME]
     return list(dict.fromkeys(kinds))
 
 
