@@ -55,6 +55,7 @@ SNAPSHOTS = {
     "52a94e99f/references.json": ("52a94e99f/references.json", 1),
     "ae6eef0e6/configs.json": ("ae6eef0e6/configs.json", 0),
     "9799e8fd2/definitions.json": ("9799e8fd2/definitions.json", 0),
+    "b55eb427b/references.json": ("b55eb427b/references.json", 0),
 }
 
 
@@ -321,5 +322,19 @@ NO_PARTITION = (
 )
 def test_an_old_snapshot_has_definitions_and_the_ports_of_webhooks(script, reason) -> None:
     cluster = "-f", str(FOLDER / "9799e8fd2" / "definitions.json")
+
+    assert reason in str(tried(cluster, script)["assessment"]["risks"])
+
+
+@pytest.mark.parametrize(
+    ("script", "reason"),
+    [
+        ("kubectl delete secret lock -n shop", "Hive shop/north would lose Secret shop/lock"),
+        ("kubectl delete service nectar -n shop", "from ConfigMap settings names that Service"),
+        ("kubectl delete ingressclass edge", "Ingress shop/front would lose IngressClass edge"),
+    ],
+)
+def test_an_old_snapshot_has_the_references_of_custom_resources(script, reason) -> None:
+    cluster = "-f", str(FOLDER / "b55eb427b" / "references.json")
 
     assert reason in str(tried(cluster, script)["assessment"]["risks"])
