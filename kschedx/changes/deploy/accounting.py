@@ -220,7 +220,8 @@ def write_for_unread_object(
     """
     problems: tuple[InvalidField, ...] = ()
     if isinstance(patch, dict):  # a merge patch
-        changes = differences(None, patch, named.schema) or (FieldChange(("spec",), None, ""),)
+        changes = differences(_removed_by(patch), patch, named.schema)
+        changes = changes or (FieldChange(("spec",), None, ""),)
         problems = tuple(map(as_invalid, SchemaCheck(patch, named.schema).wrong_types))
     elif isinstance(patch, list):  # a JSON patch
         paths = (str(value_at(operation, "path")).strip("/").split("/") for operation in patch)
@@ -234,6 +235,13 @@ def write_for_unread_object(
     before = Version(unknown=Unknown(named.object_name.kind, Gap.NOT_REQUESTED))
     write = Stored(before, NO_VERSION, named, Validation(problems), compute_changes=lambda: changes)
     return write.unless_refused()
+
+
+def _removed_by(patch: dict[str, Any]) -> dict[str, Any]:
+    """Return an object that has just the fields which a merge patch sets to null."""
+    inner = {key: _removed_by(value) for key, value in patch.items() if isinstance(value, dict)}
+    removed = {key: True for key, value in patch.items() if value is None}
+    return removed | {key: fields for key, fields in inner.items() if fields}
 
 
 def secrets_made_by_operator(write: Write) -> Iterator[tuple[ObjectName, ConfigContents]]:

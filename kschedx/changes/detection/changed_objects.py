@@ -6,10 +6,11 @@ The users of an object come from the same search as the risks. The list itself a
 from collections import Counter
 from collections.abc import Callable, Collection, Iterator, Sequence
 from functools import cache
-from typing import TYPE_CHECKING, Final
+from itertools import chain
+from typing import TYPE_CHECKING
 
 from kschedx.base.record import replace
-from kschedx.base.words import inflect, join_all
+from kschedx.base.words import format_count, inflect, join_all
 from kschedx.changes.deploy.accounting import without_api_group
 from kschedx.changes.detection.assumptions import field_name
 from kschedx.changes.detection.net_changes import NetChange, net_changes
@@ -22,9 +23,7 @@ from kschedx.replay.apiserver.merging.differences import FieldChange
 if TYPE_CHECKING:
     from kschedx.changes.detection.users.objects import Identity
     from kschedx.changes.detection.users.results import Losses
-    from kschedx.changes.detection.users.search import Use
-
-_NO_USER: Final = "no object that was read"
+    from kschedx.changes.detection.users.search import Use, UserSearch
 
 
 def changed_objects(result: ChangeResult) -> tuple[ObjectChange, ...]:
@@ -39,21 +38,28 @@ def changed_objects(result: ChangeResult) -> tuple[ObjectChange, ...]:
 
         return Losses(result, changes)
 
-    return tuple(entry for change in changes.values() for entry in _entry_for(change, losses))
+    from_files = {write.name for write in result.options.writes}
+    for command in result.commands:
+        sent = command.end.command
+        has_files = any(named.file for named in sent.selection.requested_objects)
+        if has_files or command.prunes or sent.program != "kubectl":
+            from_files.update(write.name for write in command.end.request.sent_writes)
+    entries = (
+        _entry_for(each, losses, is_typed=each.name not in from_files) for each in changes.values()
+    )
+    return tuple(chain.from_iterable(entries))
 
 
-def _entry_for(change: NetChange, losses: Callable[[], Losses]) -> Iterator[ObjectChange]:
+def _entry_for(
+    change: NetChange, losses: Callable[[], Losses], *, is_typed: bool
+) -> Iterator[ObjectChange]:
+    """Yield the entry of an object. `is_typed` says that the user's command line names it."""
     action = _action_of(change)
     fields = _changed_fields(change) if action is ChangeAction.UPDATED else ()
     if action is None or (action is ChangeAction.UPDATED and not fields):
         return
     named = change.requested_object
-    is_typed_by_hand = not any(
-        write.requested_object is None or write.requested_object.manifest for write in change.writes
-    )
-    entry = ObjectChange(
-        action, without_api_group(change.name), fields, is_obvious=is_typed_by_hand
-    )
+    entry = ObjectChange(action, without_api_group(change.name), fields, is_obvious=is_typed)
     is_altered = action in (ChangeAction.DELETED, ChangeAction.UPDATED)
     shows_users = is_altered and not entry.changes_only_metadata
     if not (change.may_be_named and (shows_users or named.kind.is_custom)):
@@ -65,7 +71,7 @@ def _entry_for(change: NetChange, losses: Callable[[], Losses]) -> Iterator[Obje
     if shows_users:
         uses = search.uses_of(target)
         users = list(dict.fromkeys((*(use.user for use in uses), *losses().other_users_of(change))))
-        used_by = _describe_users(users) or (_NO_USER if change.is_deleted else "")
+        used_by = _describe_users(users) or (_no_user(search, target) if change.is_deleted else "")
         if not change.is_deleted and _keep_old_values(uses, losses().restarted):
             used_by += ", as variables: read at the next start"
         names = tuple(user.shown_name for user in users)
@@ -99,6 +105,15 @@ def _name_of_field(field: FieldChange, change: NetChange) -> str:
     if path[:3] == ("spec", "template", "metadata"):
         return f"pod {field_name(field)}"
     return field_name(field)
+
+
+def _no_user(search: UserSearch, target: Identity) -> str:
+    objects = search.objects
+    gaps = (objects.why_unlisted(kind, target.namespace) for kind in objects.listed_kinds)
+    unlisted = sum(gap is not None for gap in gaps) if objects.cluster.api.is_live else 0
+    if unlisted:
+        return f"none found, but {format_count(unlisted, 'kind')} could not be listed"
+    return "no object that was read"
 
 
 def _describe_users(users: Sequence[Identity]) -> str:

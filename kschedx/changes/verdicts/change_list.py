@@ -97,6 +97,16 @@ class ChangeTable(Record):
         """Return the table for a card that is too long."""
         return self.of([line.change for line in self.lines], _MAX_LINES_OF_LONG_CARD)
 
+    def is_shown(self, *, details: bool) -> bool:
+        """Return whether any line is shown. `details` stands for --details."""
+        return bool(self.lines) if details else not self.is_detail
+
+    @property
+    def only_adds(self) -> bool:
+        """Whether no object is known to be deleted or altered."""
+        adding = ChangeAction.CREATED, ChangeAction.WRITTEN
+        return all(line.change.action in adding for line in self.lines)
+
     @property
     def is_detail(self) -> bool:
         """Whether only --details shows the table."""

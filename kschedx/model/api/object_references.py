@@ -22,6 +22,7 @@ from kschedx.base.nested_values import (
 from kschedx.model.api.schema import Value
 
 GATEWAY_API: Final = "gateway.networking.k8s.io"
+_ISTIO: Final = "networking.istio.io"
 _NAME: Final = lazy_compile(r"[a-z0-9][A-Za-z0-9:._-]{0,252}")
 """Matches the name of an object, and no text with a variable or a template."""
 _REFERENCE_FIELD: Final = lazy_compile(r"(.*?)(?:Key)?(?:Ref|Reference)s?")
@@ -29,6 +30,7 @@ _KIND_FIELD: Final = lazy_compile(
     r"(?i)(.*(?:secret|configmap|service|serviceaccount|class|claimtemplate))s?(?:Names?)?"
 )
 """Matches a field that is called after a kind, such as `secret` and `ingressClassName`."""
+_SERVICE_HOST: Final = lazy_compile(r"([a-z0-9-]+)(?:\.([a-z0-9-]+)\.svc(?:\.cluster\.local)?)?")
 _SELECTOR_FIELD: Final = lazy_compile(r"(.+?)Selectors?")
 _KIND_BY_FIELD: Final = {
     ("", "claimName"): "PersistentVolumeClaim",
@@ -47,10 +49,12 @@ _KIND_BY_FIELD: Final = {
     ("helm.toolkit.fluxcd.io", "valuesFrom"): "",
     ("kustomize.toolkit.fluxcd.io", "dependsOn"): "Kustomization",
     ("kustomize.toolkit.fluxcd.io", "substituteFrom"): "",
-    ("networking.istio.io", "credentialName"): "Secret",
+    (_ISTIO, "credentialName"): "Secret",
+    (_ISTIO, "gateways"): "Gateway",
     ("networking.k8s.io", "resource"): "",
     ("route.openshift.io", "to"): "Service",
     ("traefik.io", "middlewares"): "Middleware",
+    ("traefik.io", "options"): "TLSOption",
 }
 """The kind that a field names, by API group ("" for any). If it is empty, the field states it."""
 _KIND_BY_ANNOTATION: Final = {
@@ -65,8 +69,13 @@ _KIND_BY_ANNOTATION: Final = {
 _UNSEARCHED_FIELDS: Final = ("claimRef", "openAPIV3Schema", "ownerReferences")
 """The fields that point back at an owner, or only describe other objects."""
 _FIELDS_BESIDE_NAME: Final = frozenset(
-    {"apiGroup", "apiVersion", "group", "key", "kind", "name", "namespace", "optional", "port"}
+    {"apiGroup", "apiVersion", "group", "kind", "name", "namespace"}
+    | {"key", "optional", "port", "sectionName"}
 )
+_KEY_SELECTOR: Final = frozenset({"key", "name"})
+"""The fields that select a key of a ConfigMap or Secret, whatever their parent is called."""
+_NAMES_OR_VALUES: Final = ("configMap", "configMaps", "secret", "secrets")
+"""The fields whose text may be the name of an object, but also a value that must not be stored."""
 _SETTING: Final = lazy_compile(r"(?:(\$\(\w+\)|[a-z0-9-]+)/)?([a-z0-9][a-z0-9.-]*)")
 _SETTING_NAME: Final = lazy_compile(r"(configmap|secret|service)(?:name)?$")
 
@@ -87,6 +96,7 @@ class ObjectReference(NamedTuple):
     """What the field is called after, in lower case, such as "issuer" for `issuerRef`."""
     key: str = ""
     port: int | str = ""
+    """The port of a Service, or the listener of a Gateway."""
     is_optional: bool = False
     may_be_any_kind: bool = False
     """Whether the field surely names an object, even if `word` is no kind."""
@@ -157,10 +167,17 @@ def _reference_in_text(path: Address, field: str, text: str, group: str) -> Obje
     if field in ("args", "command"):
         option, _, value = text.partition("=")
         return _reference_in_setting(path, option, value) if option.startswith("-") else None
+    if group == _ISTIO and path[-2:] == ("destination", "host"):
+        host = _SERVICE_HOST.fullmatch(text)
+        return ObjectReference(path, host[1], host[2] or "", "Service") if host else None
+    namespace, _, name = text.rpartition("/")
+    if (kind := _listed_kind(field, group)) and _NAME.fullmatch(name):
+        is_reserved = (group, text) == (_ISTIO, "mesh")
+        return None if is_reserved else ObjectReference(path, name, namespace, kind)
     if not _NAME.fullmatch(text):
         return None
-    if kind := _listed_kind(field, group):
-        return ObjectReference(path, text, kind=kind)
+    if field in _NAMES_OR_VALUES:
+        return ObjectReference(path, text, word=field.lower().removesuffix("s"), is_setting=True)
     # A field such as `clientSecret` has a secret, and not the name of a Secret.
     is_name = field.endswith(("Name", "Names")) and (group, field) != ("apps", "serviceName")
     match = _KIND_FIELD.fullmatch(field) if is_name else _REFERENCE_FIELD.fullmatch(field)
@@ -198,11 +215,12 @@ def _reference_in_mapping(
     by_convention = _REFERENCE_FIELD.fullmatch(field)
     match = by_convention or _KIND_FIELD.fullmatch(field)
     kind = text_at(value, "kind") or listed or ""
-    if not (match or (listed is not None and kind)):
+    is_known = bool(match or (listed is not None and kind))
+    if not is_known and value.keys() - {"namespace", "optional"} != _KEY_SELECTOR:
         return None
     api_version = text_at(value, "apiVersion")
     stated_group = value.get("group", value.get("apiGroup"))
-    port = value.get("port")
+    port = value.get("sectionName", value.get("port"))
     return ObjectReference(
         (*path, "name"),
         name,
@@ -213,7 +231,8 @@ def _reference_in_mapping(
         key=text_at(value, "key"),
         port=port if isinstance(port, int | str) else "",
         is_optional=value.get("optional") is True,
-        may_be_any_kind=by_convention is not None,
+        may_be_any_kind=by_convention is not None or not is_known,
+        is_setting=not is_known,
     )
 
 
@@ -225,10 +244,14 @@ def with_only_references(document: Value, *more: Address) -> Value:
         *(("metadata", field) for field in ("name", "namespace", "finalizers", "ownerReferences")),
         *more,
     ]
+    key_selectors = []
     for reference in references_in(document):
-        if reference.labels:
+        if reference.is_setting and reference.path[-1] == "name":
+            key_selectors.append(reference.path[:-1])
+            paths += ((*reference.path[:-1], field) for field in ("name", "namespace", "optional"))
+        elif reference.labels:
             paths.append((*reference.path, "matchLabels"))
-        elif reference.path[-1] == "name" and not reference.is_setting:
+        elif reference.path[-1] == "name":
             paths += ((*reference.path[:-1], field) for field in sorted(_FIELDS_BESIDE_NAME))
         elif not reference.is_setting:
             paths.append(reference.path)
@@ -236,6 +259,8 @@ def with_only_references(document: Value, *more: Address) -> Value:
     for path in paths:
         if value_at(document, path) is not None:
             _copy_field(document, reduced, path)
+    for path in key_selectors:  # what only looks like the name of a key may be an API key
+        value_at(reduced, path)["key"] = ""
     return reduced
 
 

@@ -116,6 +116,13 @@ SECRET_NAMES: Final = {
 
 If the field is absent, the Secret has the name of the resource.
 """
+_CLOUD_PROVIDERS: Final = (
+    ".azure.com",
+    ".cnrm.cloud.google.com",
+    ".crossplane.io",
+    ".services.k8s.aws",
+    ".upbound.io",
+)
 _ONLY_REPORT: Final = {
     "acme.cert-manager.io": "*",
     "aquasecurity.github.io": "*",
@@ -179,6 +186,16 @@ def purpose_of(group: str, word: str) -> ResourcePurpose | None:
         if any(kind == "*" or word.lower() in kind_spellings(kind) for kind in kinds):
             return purpose
     return None
+
+
+def secret_name_field(group: str, kind: str) -> str:
+    """Return the field that has the name of the Secret which a resource makes, if it makes one."""
+    return SECRET_NAMES.get((group, kind), "spec.writeConnectionSecretToRef.name")  # Crossplane's
+
+
+def stands_for_cloud_resource(group: str) -> bool:
+    """Return whether the kinds of a group stand for something outside, such as a database."""
+    return group.endswith(_CLOUD_PROVIDERS)
 
 
 def only_reports(group: str, kind: str) -> bool:

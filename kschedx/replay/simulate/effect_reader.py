@@ -12,7 +12,7 @@ import math
 from collections import Counter
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from functools import cached_property
-from itertools import pairwise
+from itertools import chain, pairwise
 from typing import Final, Self
 
 from kschedx.base.record import Record, replace
@@ -207,8 +207,9 @@ class EffectReader(Record, dict=True):
         if obstacle and effect.has_ready_pod_drop:
             effect = effect.without_recovery(obstacle.clause)
         # A pod that is created during the change may have another class than those before it.
-        pods = [live.pod for live in (*pods_before, *(event.pod for event in stops))]
-        if pods and all(is_expendable(pod, self.before.snapshot) for pod in pods):
+        pods = chain(pods_before, (event.pod for event in stops))
+        are_expendable = (is_expendable(live.pod, self.before.snapshot) for live in pods)
+        if (pods_before or stops) and all(are_expendable):
             return replace(effect, is_expendable=self._only_lacks_room(effect))
         return effect
 

@@ -5,6 +5,7 @@ import json
 import pytest
 import yaml
 
+from kschedx.model.api.object_references import references_in, with_only_references
 from tests.changes.detection.workloads import running, workload
 from tests.questions import ask
 from tests.screens import flat
@@ -109,6 +110,11 @@ def ingress(name, **spec):
     return named("Ingress", name, "networking.k8s.io/v1", spec={"defaultBackend": backend, **spec})
 
 
+def virtual_service(host):
+    spec = {"gateways": ["mesh"], "http": [{"route": [{"destination": {"host": host}}]}]}
+    return named("VirtualService", "front", "networking.istio.io/v1", spec=spec)
+
+
 USERS = {
     "a kind in the field's name": (KETTLE, recipe(kettleRef={"name": "copper"}), "would"),
     "a list": (KETTLE, recipe(steps=[{"kettleRefs": [{"name": "copper"}]}]), "would"),
@@ -125,6 +131,9 @@ USERS = {
     "a Service": (SERVICE, recipe(serviceRef={"name": "tap"}), "would"),
     "a certificate": (SECRET, ingress("front", tls=[{"secretName": "login"}]), "would"),
     "a class": (CLASS, ingress("front", ingressClassName="nginx"), "would"),
+    "a name with a key": (SECRET, recipe(password={"name": "login", "key": "token"}), "may"),
+    "a name or a value": (SECRET, recipe(basicAuth={"secret": "login"}), "may"),
+    "a host": (SERVICE, virtual_service("tap.app.svc.cluster.local"), "would"),
     "a setting": (SECRET, named("ConfigMap", "router", data={"dh-param": "app/login"}), "may"),
     "a role": (SECRET, role("r", "secrets", names=["login"]), "may"),
     "an argument": (SECRET, reader({"args": ["--certificate=$(NAMESPACE)/login"]}), "may"),
@@ -137,6 +146,8 @@ NO_USERS = {
     "another group": (KETTLE, recipe(kettleRef={"name": "copper", "group": "tea.example.org"})),
     "no reference": (KETTLE, recipe(metal={"name": "copper"})),
     "optional": (SECRET, recipe(secretRef={"name": "login", "optional": True})),
+    "a host outside": (SERVICE, virtual_service("tap.example.org")),
+    "a name with more": (SECRET, recipe(users=[{"name": "login", "key": "k", "role": "admin"}])),
     "a secret value": (SECRET, recipe(clientSecret="login")),
     "a role that writes it": (
         SECRET,
@@ -390,6 +401,77 @@ def test_a_sealed_secret_shows_its_keys(checked, key, is_ok):
     assert out.startswith("OK") == is_ok, out
 
 
+def external_secret(target="login", key="token", **more):
+    spec = {"target": {"name": target}, "data": [{"secretKey": key, "remoteRef": {"key": "k"}}]}
+    return named("ExternalSecret", "vault", "external-secrets.io/v1", spec=spec | more)
+
+
+def test_a_maker_that_turns_to_another_secret_or_key_takes_it_away(checked):
+    variable = {"name": "A", "valueFrom": {"secretKeyRef": {"name": "login", "key": "token"}}}
+    user = reader({"env": [variable]})
+    before = [user, external_secret()]
+    with_more = external_secret(key="pass", dataFrom=[{"extract": {"key": "k"}}])
+
+    assert "may lose Secret app/login" in checked(before, [user, external_secret("other")])
+    assert "needs the key token" in checked(before, [user, external_secret(key="pass")])
+    assert "key token" not in checked(before, [user, with_more])
+    assert checked([reader(), external_secret()], [reader(), external_secret("other")]).startswith(
+        "OK"
+    )
+
+
+def test_a_cloud_resource_is_never_deleted_with_an_ok(checked):
+    spec = {"writeConnectionSecretToRef": {"name": "login", "namespace": "app"}}
+    database = named("Instance", "orders", "rds.aws.upbound.io/v1beta1", "", spec=spec)
+    user = reader({"envFrom": [{"secretRef": {"name": "login"}}]})
+
+    assert "may lose Secret app/login" in checked([user, database], [user], "--prune")
+    assert "deletes with it" in checked([reader(), database], [reader()], "--prune")
+
+
+def test_a_patch_of_an_unread_secret_takes_a_named_key(tried):
+    objects = [*BREWERY, recipe(secretKeyRef={"name": "login", "key": "token"})]
+    patch = """kubectl patch secret login -p '{"data":{"%s":null}}'"""
+
+    assert "would lose the key token" in tried(objects, patch % "token")
+    assert "data.user" in (out := tried(objects, patch % "user"))
+    assert out.startswith("OK")
+
+
+def gateway(listener="http", source="Selector"):
+    allowed = {"namespaces": {"from": source, "selector": {"matchLabels": {"edge": "open"}}}}
+    listeners = [{"name": listener, "port": 80, "protocol": "HTTP", "allowedRoutes": allowed}]
+    spec = {"gatewayClassName": "c", "listeners": listeners}
+    return named("Gateway", "edge", GATEWAY, "infra", spec=spec)
+
+
+def namespace(**labels):
+    return named("Namespace", "app", namespace="", metadata={"labels": labels})
+
+
+@pytest.mark.parametrize(
+    ("after", "says"),
+    [
+        ([gateway("web"), namespace(edge="open")], "would lose the listener http"),
+        ([gateway(source="Same"), namespace(edge="open")], "would no longer take HTTPRoute"),
+        ([gateway(), namespace(team="a")], "would no longer take HTTPRoute"),
+        ([gateway(source="All"), namespace()], "OK:"),
+        ([gateway(), namespace(edge="open")], "OK:"),
+    ],
+)
+def test_a_route_needs_a_listener_that_takes_it(checked, after, says):
+    parent = {"name": "edge", "namespace": "infra", "sectionName": "http"}
+    rest = [reader(), named("HTTPRoute", "front", GATEWAY, spec={"parentRefs": [parent]})]
+
+    assert says in checked([*rest, gateway(), namespace(edge="open", team="a")], [*rest, *after])
+
+
+def test_an_object_that_the_base_has_twice_is_deleted_once(checked):
+    account = named("ServiceAccount", "spare")
+
+    assert checked([reader(), account, account], [reader()], "--prune").startswith("OK")
+
+
 def test_an_address_in_a_config_map_counts_as_a_variable(tried, checked):
     client = reader({"envFrom": [{"configMapRef": {"name": "settings"}}]})
     moved = SERVICE | {"spec": {"ports": [{"name": "pour", "port": 8080}]}}
@@ -463,3 +545,12 @@ def test_a_lower_memory_limit_gets_no_promise_of_old_pods(tried):
     assert "A lower memory limit can pass the rollout, and kill all pods later" in lower
     assert "serving" not in lower
     assert "If a new pod never becomes Ready, the rollout stops" in higher
+
+
+def test_a_snapshot_has_the_name_beside_a_key_and_not_the_key():
+    spec = {"password": {"name": "login", "key": "hunter2"}, "basicAuth": {"secret": "hunter2"}}
+
+    saved = with_only_references(recipe(**spec))
+
+    assert saved["spec"] == {"password": {"name": "login", "key": ""}}
+    assert [each.name for each in references_in(saved)] == ["login"]

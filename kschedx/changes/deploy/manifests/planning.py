@@ -248,7 +248,8 @@ def _pruned_objects(
     """Return the objects in the cluster that the tool deletes, of those that it applied last."""
     immediate = list[Object]()
     delayed = list[Object]()
-    for item in last_applied:
+    # The manifests may have had an object twice.
+    for item in {ObjectName.of(each): each for each in last_applied}.values():
         stored = plan.before.get(type(item), key_of(item))
         if isinstance(item, Namespace) and not plan.before.was_read(Namespace):
             stored = stored or item  # assume that the namespace exists

@@ -17,7 +17,11 @@ from kschedx.changes.detection.users.search import UserSearch
 from kschedx.changes.verdicts.risk import DoubtCode
 from kschedx.model.api.core import Service
 from kschedx.model.api.object_references import GATEWAY_API, references_in
-from kschedx.model.ecosystem.custom_resources import ResourcePurpose, purpose_of
+from kschedx.model.ecosystem.custom_resources import (
+    ResourcePurpose,
+    purpose_of,
+    stands_for_cloud_resource,
+)
 from kschedx.model.snapshot.admission.requirements import CONFIG_KINDS
 from kschedx.model.snapshot.coverage import Gap
 from kschedx.model.snapshot.kinds import LINK_END_BY_NAME
@@ -106,6 +110,8 @@ def _what_goes_along(target: Identity, search: UserSearch) -> str:
         return ""
     if not document:
         return "what goes with it is not simulated"
+    if stands_for_cloud_resource(target.group):  # a manifest does not show the finalizer
+        return "what its controller deletes with it is not simulated"
     if value_at(document, "metadata.finalizers") and purpose is None:
         return "what its controller does for its finalizer is not simulated"
     dependents = search.objects.dependents.get((target.kind, target.name), ())

@@ -59,7 +59,7 @@ def needs_of(taken: Taken, search: UserSearch) -> Iterator[Need]:
     uses = search.selectors_of(target) if taken.part is Part.LABEL else search.uses_of(target)
     if needing := [use for use in uses if _needs(use, taken, target)]:
         yield _describe_need(taken, target, needing)
-    elif taken.part is Part.OBJECT:
+    elif taken.part in (Part.OBJECT, Part.SECRET):
         yield from _needs_of_made_secret(taken, target, search)
 
 
@@ -79,6 +79,8 @@ def _needs(use: Use, taken: Taken, target: Identity) -> bool:
             return reference.key == taken.detail
         case Part.PORT:
             return str(reference.port) == taken.detail
+        case Part.SECRET:
+            return False
         case Part.LABEL:
             wanted = set(reference.labels)
             old, new = (
@@ -130,8 +132,10 @@ def _describe_need(taken: Taken, target: Identity, uses: Sequence[Use]) -> Need:
         case Part.KEY:
             clause, cause = f"{lose} the key {detail} of {target}, which the change removes", named
         case Part.PORT:
-            clause, cause = f"{lose} the port {detail} of {target}, which the change removes", named
-        case Part.LABEL:
+            what = "listener" if target.kind == "Gateway" else "port"
+            clause = f"{lose} the {what} {detail} of {target}, which the change removes"
+            cause = named
+        case _:
             clause = f"{users} would no longer select {target}"
             cause = f"its field {place} asks for the label {detail} as it is now"
             fields = (SuspectField(("metadata", "labels", detail)),)
@@ -143,7 +147,7 @@ def _describe_need(taken: Taken, target: Identity, uses: Sequence[Use]) -> Need:
 
 
 def _needs_of_made_secret(taken: Taken, maker: Identity, search: UserSearch) -> Iterator[Need]:
-    """Yield the need for a Secret whose Certificate or the like goes."""
+    """Yield the need for a Secret whose Certificate or the like goes, or makes another one."""
     secret = secret_made_by(maker, search.objects.earlier.get(maker, {}))
     if secret is None or secret in search.made_secrets:
         return
@@ -151,7 +155,9 @@ def _needs_of_made_secret(taken: Taken, maker: Identity, search: UserSearch) -> 
         return  # the change writes or deletes the Secret itself
     if users := [use.user for use in search.uses_of(secret) if not use.reference.is_optional]:
         clause = f"{describe_users(users)} may lose {secret}"
-        cause = f"the change deletes {maker}, which makes and renews it"
+        cause = f"{maker} would no longer make and renew it"
+        if taken.change.is_deleted:
+            cause = f"the change deletes {maker}, which makes and renews it"
         yield Need(
             RiskOrigin(taken.change.name, clause, cause, about=f"{ABOUT_USED} secret"),
             is_certain=False,

@@ -15,6 +15,7 @@ from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.detection.users.bounds import kinds_to_list, unseen_users
 from kschedx.changes.detection.users.definitions import defined_kind, lost_objects
 from kschedx.changes.detection.users.grants import refused_references, touches_grants
+from kschedx.changes.detection.users.listeners import may_refuse_routes, refused_routes
 from kschedx.changes.detection.users.needs import Need, needs_of
 from kschedx.changes.detection.users.new_names import missing_target, new_names_in
 from kschedx.changes.detection.users.objects import Identity, ObjectsAfter
@@ -53,6 +54,7 @@ class Losses:
         ]
         deleted = (each for each in altered if each.is_deleted)
         self._of_grants = list(filter(touches_grants, (*self._written, *deleted)))
+        self._may_refuse_routes = any(map(may_refuse_routes, self._written))
         objects = ObjectsAfter(cluster, changes, self._kinds_to_list())
         self._linked = LinkedChange.of(result)
         names = (taken.change.name for taken in self._taken)
@@ -74,7 +76,7 @@ class Losses:
         definitions = (each for each in losing if each.name.kind == DEFINITION and each.is_deleted)
         kinds = kinds_to_list((each for each in losing if each.name.kind != DEFINITION), cluster)
         kinds += (defined_kind(each, cluster) for each in definitions)
-        if self._of_grants:
+        if self._of_grants or self._may_refuse_routes:
             kinds += (each for each in searched_custom_kinds(cluster) if each.group == GATEWAY_API)
         if self._written and not cluster.api.is_live:  # the lists of a file cost no request
             kinds += (INGRESS_CLASS, *searched_custom_kinds(cluster))
@@ -115,6 +117,8 @@ class Losses:
                 yield self._doubt(change, DoubtCode.RIGHTS, clause)
         if self._of_grants:
             yield from refused_references(self.search.objects, self._of_grants)
+        if self._may_refuse_routes:
+            yield from refused_routes(self.search.objects)
         for change in self._written:
             for new in new_names_in(change, self.search.objects.identity_in(change)):
                 may_be_made = self._linked.may_make_services_in(change.name.namespace)

@@ -14,7 +14,7 @@ from kschedx.model.api.object_references import ObjectReference, references_in
 from kschedx.model.api.schema import Value
 from kschedx.model.api.served_kinds import served_kinds
 from kschedx.model.cluster.wording.references import ObjectName
-from kschedx.model.ecosystem.custom_resources import SECRET_NAMES
+from kschedx.model.ecosystem.custom_resources import SECRET_NAMES, secret_name_field
 from kschedx.model.snapshot.admission.requirements import CONFIG_KINDS, requirements_of
 from kschedx.model.snapshot.admission.unread_fields import service_account_of
 from kschedx.model.snapshot.kinds import POD_OWNERS
@@ -182,15 +182,16 @@ class UserSearch(Record, dict=True):
 
 def needs_in(user: Identity, document: Value) -> Iterator[ObjectReference]:
     """Yield the references of an object, without the name of a Secret that it makes itself."""
-    output = split_path(SECRET_NAMES.get((user.group, user.kind), "status"))
+    output = split_path(secret_name_field(user.group, user.kind))
     return (reference for reference in references_in(document) if reference.path != output)
 
 
 def secret_made_by(maker: Identity, document: Value) -> Identity | None:
     """Return the Secret that an object such as a Certificate makes; None if it makes none."""
-    path = SECRET_NAMES.get((maker.group, maker.kind))
-    name = path and (text_at(document, path) or maker.name)
-    return Identity("", "Secret", maker.namespace, name) if name else None
+    path = secret_name_field(maker.group, maker.kind)
+    name = text_at(document, path) or (maker.name if maker[:2] in SECRET_NAMES else "")
+    namespace = text_at(document, f"{path.rpartition('.')[0]}.namespace") or maker.namespace
+    return Identity("", "Secret", namespace, name) if name else None
 
 
 def _by_name(uses: Iterable[Use]) -> Mapping[str, Sequence[Use]]:

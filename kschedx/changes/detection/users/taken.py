@@ -6,15 +6,19 @@ a command explicitly wipes it.
 
 from collections.abc import Iterator, Mapping
 from enum import Enum, auto
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
-from kschedx.base.nested_values import items_at, mapping_or_empty, value_at
+from kschedx.base.nested_values import items_at, mapping_or_empty, text_at, value_at
 from kschedx.changes.detection.net_changes import NetChange
+from kschedx.model.api.object_references import GATEWAY_API, group_of
 from kschedx.model.api.schema import Value
+from kschedx.model.ecosystem.custom_resources import secret_name_field
 from kschedx.model.ecosystem.version_labels import VERSION_LABELS
 from kschedx.model.snapshot.admission.requirements import CONFIG_KINDS, filled_by_key
 from kschedx.model.snapshot.snapshot import ConfigContents
 from kschedx.replay.apiserver.objects.version import Knowledge
+
+_PORT_FIELDS: Final = {"Service": "spec.ports", f"Gateway.{GATEWAY_API}": "spec.listeners"}
 
 
 class Part(Enum):
@@ -27,7 +31,10 @@ class Part(Enum):
     VALUE = auto()
     """The whole content of one key, which itself stays."""
     PORT = auto()
+    """A port of a Service, or a listener of a Gateway."""
     LABEL = auto()
+    SECRET = auto()
+    """The Secret that the object has made so far."""
 
 
 class Taken(NamedTuple):
@@ -49,17 +56,22 @@ def taken_by(change: NetChange, contents: ConfigContents | None) -> Iterator[Tak
         yield Taken(change, Part.OBJECT)
     elif change.name.kind in CONFIG_KINDS:
         yield from _taken_data(change, contents)
-    elif change.name.kind == "Service":
-        lost = _ports_of(change.before.document) - _ports_of(change.after.document)
-        yield from (
-            Taken(change, Part.PORT, port) for port in sorted(lost) if change.after.document
-        )
-    elif change.after.document and change.after.known_fields is not Knowledge.SNAPSHOT_ONLY:
-        lost_labels = (
-            labels_of(change.before.document).items() - labels_of(change.after.document).items()
-        )
-        keys = sorted(key for key, _ in lost_labels if key not in VERSION_LABELS)
-        yield from (Taken(change, Part.LABEL, key) for key in keys)
+    elif change.after.document:
+        yield from _taken_parts(change, change.before.document, change.after.document)
+
+
+def _taken_parts(change: NetChange, old: Value, new: Value) -> Iterator[Taken]:
+    if field := _PORT_FIELDS.get(change.name.kind):
+        ports = _ports_at(old, field) - _ports_at(new, field)
+        yield from (Taken(change, Part.PORT, port) for port in sorted(ports))
+    if change.name.kind == "Service" or change.after.known_fields is Knowledge.SNAPSHOT_ONLY:
+        return
+    labels = labels_of(old).items() - labels_of(new).items()
+    keys = sorted(key for key, _ in labels if key not in VERSION_LABELS)
+    yield from (Taken(change, Part.LABEL, key) for key in keys)
+    field = secret_name_field(group_of(old), text_at(old, "kind"))
+    if old and text_at(old, field) != text_at(new, field):
+        yield Taken(change, Part.SECRET)
 
 
 def labels_of(document: Value) -> Mapping[str, str]:
@@ -68,8 +80,8 @@ def labels_of(document: Value) -> Mapping[str, str]:
     return {str(key): str(value) for key, value in labels.items()}
 
 
-def _ports_of(service: Value) -> set[str]:
-    ports = items_at(service, "spec.ports")
+def _ports_at(document: Value, path: str) -> set[str]:
+    ports = items_at(document, path)
     return {str(port[field]) for port in ports for field in ("port", "name") if port.get(field)}
 
 
@@ -79,6 +91,9 @@ def _taken_data(change: NetChange, contents: ConfigContents | None) -> Iterator[
             yield Taken(change, Part.CONTENT, is_certain=False)
         for key in sorted(contents.emptied_keys) if contents else ():
             yield Taken(change, Part.VALUE, key, is_certain=False)
+        for key, is_present in sorted(contents.presence_by_key.items()) if contents else ():
+            if not is_present:
+                yield Taken(change, Part.KEY, key)
         return
     old = filled_by_key(change.before.document)
     new = filled_by_key(change.after.document)

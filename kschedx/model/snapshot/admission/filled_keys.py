@@ -7,7 +7,7 @@ the key may well find it in the cluster.
 from collections.abc import Iterable
 from typing import Any, Final
 
-from kschedx.base.nested_values import text_at, value_at
+from kschedx.base.nested_values import items_at, text_at, value_at
 from kschedx.model.snapshot.admission.requirements import data_keys_in
 
 _WORDS_OF_FILLING_CONTROLLERS: Final = (
@@ -35,12 +35,23 @@ def may_get_more_keys(manifest: Any) -> bool:
 
 
 def keys_of_made_secret(maker: Any) -> list[str] | None:
-    """Return the keys of the Secret that a SealedSecret makes; None if they are not known.
+    """Return the keys of the Secret that a resource makes; None if they are not known."""
+    find_keys = {"ExternalSecret": _fetched_keys, "SealedSecret": _sealed_keys}
+    return find_keys.get(text_at(maker, "kind"), lambda _: None)(maker)
 
-    Upstream: bitnami-labs/sealed-secrets, README, "Patching existing secrets".
-    """
+
+def _fetched_keys(maker: Any) -> list[str] | None:
+    """Upstream: external-secrets, docs/guides/ownership-deletion-policy.md."""
+    owns_secret = text_at(maker, "spec.target.creationPolicy") in ("", "Owner")
+    may_add_keys = value_at(maker, "spec.dataFrom") or value_at(maker, "spec.target.template")
+    keys = [text_at(item, "secretKey") for item in items_at(maker, "spec.data")]
+    return keys if keys and all(keys) and owns_secret and not may_add_keys else None
+
+
+def _sealed_keys(maker: Any) -> list[str] | None:
+    """Upstream: bitnami-labs/sealed-secrets, README, "Patching existing secrets"."""
     sealed = value_at(maker, "spec.encryptedData")
-    if text_at(maker, "kind") != "SealedSecret" or not (sealed and isinstance(sealed, dict)):
+    if not (sealed and isinstance(sealed, dict)):
         return None
     metadata = (value_at(maker, path) for path in ("metadata", "spec.template.metadata"))
     if any(text_at(each, ("annotations", "sealedsecrets.bitnami.com/patch")) for each in metadata):

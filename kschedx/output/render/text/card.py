@@ -131,7 +131,9 @@ def write_below_verdict(page: Page, card: Card) -> None:
     if card.outlook:
         page.blank_line()
         page.write_prose(card.outlook)
-    write_changes(page, card.change_table)
+    if card.change_table.is_shown(details=page.style.details):
+        page.blank_line()
+        write_changes(page, card.change_table)
     if card.also_reported:
         page.heading("Also reported")
     for text in card.also_reported:

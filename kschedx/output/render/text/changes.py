@@ -11,14 +11,11 @@ _GAP: Final = "  "
 
 
 def write_changes(page: Page, table: ChangeTable) -> None:
-    """Write the table after an empty line. If it is too wide, each object gets a sentence."""
+    """Write the table. If it is too wide, each object gets a sentence."""
     details = page.style.details
     rows = [line.cells(details=details) for line in table.lines if details or not line.is_detail]
-    if not rows:
-        return
     columns = [column for column in zip(HEADINGS, *rows, strict=True) if any(column[1:])]
     widths = [max(map(len, column)) for column in columns]
-    page.blank_line()
     if _INDENT + sum(widths) + len(_GAP) * (len(widths) - 1) <= page.style.width:
         for index, cells in enumerate(zip(*columns, strict=True)):
             text = _GAP.join(map(str.ljust, cells, widths, strict=True)).rstrip()

@@ -55,15 +55,19 @@ def render_check(report: CheckReport, style: Style, *, verbose: bool = False) ->
     page = Page(style)
     card = check_card(report)
     shows_everything = verbose or style.details
+    shows_changes = card.change_table.is_shown(details=style.details)
     if not report.findings and not shows_everything:
         _write_clean_pass(page, report, card.tone)
-        write_changes(page, card.change_table)
+        if shows_changes:
+            page.blank_line()
+            write_changes(page, card.change_table)
         return page.text()
     if report.is_audit and not style.details:
         _write_audit(page, report.problems)
     else:
         _write_problems(page, report.problems)
-    if card.change_table.lines and (style.details or not card.change_table.is_detail):
+    leaves_room_for_fixes = not style.details and any(each.fixes for each in report.problems)
+    if shows_changes and not (leaves_room_for_fixes and card.change_table.only_adds):
         write_changes(page, card.change_table)
         page.blank_line()
     notes = notes_section(report, shows_everything=shows_everything)
