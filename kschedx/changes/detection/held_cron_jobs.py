@@ -24,6 +24,7 @@ from kschedx.model.cluster.views.cluster_view import ClusterView
 from kschedx.model.cluster.views.pod_view import PodView
 from kschedx.model.cluster.workloads.ownership import Owner
 from kschedx.model.cluster.workloads.pod_counts import jobs_of
+from kschedx.model.snapshot.snapshot import key_of
 from kschedx.replay.simulate.control_plane import ControlPlane
 from kschedx.replay.simulate.live_pod import LivePod
 from kschedx.replay.simulate.world import World
@@ -118,8 +119,8 @@ def jobs_without_end(
     if cron_job.spec.suspend or cron_job.spec.concurrency_policy != "Forbid":
         return
     for stored in jobs_of(cron_job, world.initial.snapshot):
-        job = world.store.workloads.get(Owner.of(stored))
-        if not isinstance(job, Job) or not job.desired_pods or job.metadata.deletion_timestamp:
+        job = world.snapshot.get(Job, key_of(stored))
+        if job is None or not job.desired_pods or job.metadata.deletion_timestamp:
             continue
         is_manual = _MANUAL_RUN_ANNOTATION in job.metadata.annotations
         if job.spec.active_deadline_seconds is None and not is_manual:

@@ -104,8 +104,9 @@ class ChangeTable(Record):
     @property
     def only_adds(self) -> bool:
         """Whether no object is known to be deleted or altered."""
-        adding = ChangeAction.CREATED, ChangeAction.WRITTEN
-        return all(line.change.action in adding for line in self.lines)
+        changes = (line.change for line in self.lines)
+        actions = {each.action for each in changes}
+        return actions.isdisjoint({ChangeAction.DELETED, ChangeAction.UPDATED})
 
     @property
     def is_detail(self) -> bool:

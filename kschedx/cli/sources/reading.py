@@ -118,8 +118,7 @@ def read_cluster_and_setup(
     from kschedx.replay.apiserver.with_without import apply_with_without
 
     live = live or LiveCluster(sources)
-    added_files = sources.with_files or ()
-    refuse_stdin_twice((*(sources.filenames or ()), *added_files))
+    added_files = _added_files(sources)
     scheduler_choice = _scheduler_choice(sources)
     default_namespace = namespace or live.namespace or "default"
     without = [parse_object_name(text, default_namespace) for text in sources.without or ()]
@@ -487,6 +486,13 @@ def release_of_cluster(sources: Sources, live: LiveCluster) -> Release:
     from kschedx.answers.question.setup import set_up
 
     return set_up(_scheduler_choice(sources), live.version()).server_release
+
+
+def _added_files(sources: Sources) -> Sequence[str]:
+    """Return the files of --with. Raise KschedxError if two inputs are to come from stdin."""
+    added_files = sources.with_files or ()
+    refuse_stdin_twice((*(sources.filenames or ()), *added_files))
+    return added_files
 
 
 def _scheduler_choice(sources: Sources) -> SchedulerChoice:

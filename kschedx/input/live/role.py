@@ -10,6 +10,7 @@ from typing import Final
 
 from kschedx.model.ecosystem.drift import DRIFT_RULES
 from kschedx.model.snapshot import kinds
+from kschedx.model.snapshot.listed_objects import GATEWAY_KINDS
 
 _MANIFESTS: Final = """\
 # The rights that kschedx needs in one namespace. They allow no Secrets, and no change.
@@ -81,6 +82,7 @@ def _listed_resources() -> Iterator[tuple[str, str]]:
     for kind in kinds.SAVED:
         if kind.namespaced and kind.is_read_from_cluster and not kind.only_names:
             yield kind.groups[0], kind.plural
+    yield from ((kind.group, kind.plural) for kind in GATEWAY_KINDS)
     for rule in DRIFT_RULES.values():
         if rule.kind:
             name, _, group = rule.kind.lower().partition(".")

@@ -8,7 +8,7 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import Final
 
 from kschedx.base.nested_values import Address, split_path
-from kschedx.model.api.object_references import with_only_references
+from kschedx.model.api.object_references import GATEWAY_API, with_only_references
 from kschedx.model.api.schema import Value
 from kschedx.model.ecosystem.custom_resources import SECRET_NAMES, only_reports
 from kschedx.model.ecosystem.ingress_controllers import DEFAULT_CLASS_ANNOTATION
@@ -22,6 +22,11 @@ INGRESS_CLASS: Final = ServedKind(
 API_SERVICE: Final = ServedKind(
     "apiregistration.k8s.io/v1", "APIService", "apiservices", is_namespaced=False
 )
+GATEWAY_KINDS: Final = (
+    ServedKind(f"{GATEWAY_API}/v1", "Gateway", "gateways", is_namespaced=True),
+    ServedKind(f"{GATEWAY_API}/v1", "ReferenceGrant", "referencegrants", is_namespaced=True),
+)
+"""The custom kinds that kschedx's roles may list, because routes need them."""
 
 
 def searched_custom_kinds(cluster: Snapshot) -> Iterator[ServedKind]:

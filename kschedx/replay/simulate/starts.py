@@ -17,7 +17,6 @@ from kschedx.base.record import replace
 from kschedx.model.api.core import ServiceAccount
 from kschedx.model.api.meta import Object
 from kschedx.model.api.node import Node
-from kschedx.model.api.workloads.deployment import Deployment
 from kschedx.model.api.workloads.job import NEXT_RUN_SUFFIX, CronJob, Job
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.startup.pod_starts import PodStart
@@ -152,7 +151,7 @@ class StartChecks:
         workloads = self._store.workloads
         replica_set = workloads.get(live.owner) if live.owner else None
         item = workloads.get(_workload_or_pod(live, self._store))
-        if replica_set is None or not isinstance(item, Deployment) or item.paused:
+        if replica_set is None or item is None or not item.drains_old_replica_sets:
             return False
         return without_hash(replica_set.template) != without_hash(item.template)
 

@@ -6,6 +6,7 @@ import yaml
 
 from kschedx.model.ecosystem.drift import DRIFT_RULES
 from kschedx.model.snapshot import kinds
+from kschedx.model.snapshot.listed_objects import GATEWAY_KINDS, INGRESS_CLASS
 from tests.questions import ask
 
 RBAC = Path(__file__).parents[3] / "docs" / "rbac.yaml"
@@ -23,6 +24,7 @@ def test_the_role_grants_exactly_the_necessary_rights() -> None:
 
     applications = (rule.kind.lower().partition(".") for rule in DRIFT_RULES.values() if rule.kind)
     optional = {(group, f"{kind}s") for kind, _, group in applications}
+    optional |= {(kind.group, kind.plural) for kind in (INGRESS_CLASS, *GATEWAY_KINDS)}
     assert granted == optional | {
         (k.groups[0], k.plural) for k in kinds.SAVED if k.is_read_from_cluster
     }
@@ -44,6 +46,7 @@ def test_the_role_of_a_namespace_has_the_namespaced_rights_of_the_cluster_role()
 
     printed = ask("rbac", "-n", "no").out
     cluster_scoped = {(k.groups[0], k.plural, "list") for k in kinds.SAVED if not k.namespaced}
+    cluster_scoped.add((INGRESS_CLASS.group, INGRESS_CLASS.plural, "list"))
     by_name = {("", "namespaces", "get"), ("", "configmaps", "get")}
 
     expected = granted(RBAC.read_text(), "ClusterRole") - cluster_scoped | by_name

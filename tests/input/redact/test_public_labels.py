@@ -113,6 +113,8 @@ QUALIFIED_KEY = re.compile(r"[a-z0-9-]+(\.[a-z0-9-]+)+/[\w.-]*\w(=[\w.-]+)?")
 NOT_KEPT = {
     "SYNC_OPTIONS": "an annotation, not a label",
     "ToolOption.key": "annotations of manifests, or options that a snapshot stores by their codes",
+    "DEFAULT_CLASS_ANNOTATION": "an annotation of IngressClasses, which a redacted snapshot lacks",
+    "INGRESS_CONTROLLERS": "the values of a field of IngressClasses, likewise",
     "KEDA": "an annotation that a fix sets, and that kschedx does not read",
     "ADDRESS_LIMITED_LABELS": "prefixes, after which a user's own words may follow",
     "Provider.unknown_label_prefixes": "prefixes",

@@ -60,8 +60,8 @@ def _tested_cron_jobs(change: ChangeResult) -> list[CronJob]:
     ]
     counts_all = change.options.reports_existing_problems
     names = {write.name for write in writes if counts_all or _may_change_runs(write)}
-    last = {write.name: write.after.typed_object for write in writes if write.name in names}
-    return [item for item in last.values() if isinstance(item, CronJob)]
+    remaining = change.world.snapshot.all(CronJob)
+    return [remaining[name.key] for name in sorted(names) if name.key in remaining]
 
 
 def _may_change_runs(write: Write) -> bool:

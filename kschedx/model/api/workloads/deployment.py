@@ -94,6 +94,10 @@ class Deployment(Scalable, Rollable, frozen=True, kw_only=True):
         return RolloutLimits(surge, min(unavailable, replicas))
 
     @property
+    def drains_old_replica_sets(self) -> bool:
+        return not self.paused
+
+    @property
     def replica_limits(self) -> RolloutLimits | None:
         return None if self.recreates else self.rollout_limits
 

@@ -365,6 +365,11 @@ class Workload(PodOwner, frozen=True, kw_only=True):
         return self.recreates or (self.replaces_pods and not self.creates_pods_in_order)
 
     @property
+    def drains_old_replica_sets(self) -> bool:
+        """Whether a ReplicaSet with an earlier template is scaled to zero without anyone's help."""
+        return False
+
+    @property
     def replica_limits(self) -> RolloutLimits | None:
         """How far a rolling update may go above and below `replicas`: maxSurge and maxUnavailable.
 
