@@ -321,9 +321,11 @@ def test_hooks_run_before_or_after_the_rest_and_not_beside_it(
     code, out, errors = ask(capsys, "web.yaml", "hooks.yaml")
     verbose = ask(capsys, "web.yaml", "hooks.yaml", "--verbose")[1]
 
-    assert (code, errors, len(out.splitlines())) == (0, "", 2)
-    assert out.startswith("OK: no problems in 3 workloads")
-    assert re.match(r"note: skipped 2 hooks .*smoke \(test\).*clean \(post-delete\)", verbose)
+    summary, changes, _source = out.split("\n\n")
+    assert (code, errors, len(summary.splitlines())) == (0, "", 2)
+    assert summary.startswith("OK: no problems in 3 workloads")
+    assert changes.count("+ ") == 3
+    assert re.search(r"note: skipped 2 hooks .*smoke \(test\).*clean \(post-delete\)", verbose)
     assert "kube-scheduler 1.35.4" in verbose
 
 

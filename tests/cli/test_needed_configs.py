@@ -41,7 +41,8 @@ class TableServer(JudgingServer):
         if plural not in ("secrets", "configmaps"):
             assert "secrets" not in path
             return super().get(path, **options)
-        assert (options["accept"], url.query) == (TABLE, "includeObject=None")
+        if plural == "secrets" or not name[0]:  # of one ConfigMap, the keys are read too
+            assert (options["accept"], url.query) == (TABLE, "includeObject=None")
         request = f"{plural}/{name[0]}".rstrip("/")
         self.tables.append(request)
         if fault := self._fault(request):

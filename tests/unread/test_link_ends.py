@@ -308,4 +308,4 @@ def test_a_policy_without_its_default_types_is_no_change_of_a_link(tmp_path):
     screen = flat(ask("try", "-f", snapshot, f"kubectl apply -f {file}").out)
 
     assert screen.startswith("Not checked")
-    assert "NetworkPolicy" not in screen
+    assert "NetworkPolicy" not in screen.replace("? NetworkPolicy shop/cache not compared", "")

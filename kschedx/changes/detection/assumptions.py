@@ -153,9 +153,7 @@ def _assumption_about(
     rolls_out = old is not None and templates_of(old) != templates_of(new)
     if_not = ""
     if old and rolls_out:
-        if_not = _describe_failed_rollout(old, new, before, services, only_image=not fields)
-    if if_not and if_not != STAYS_DOWN and old:
-        if_not = _describe_late_failure(old, new, fields) or if_not
+        if_not = _describe_failed_rollout(old, new, before, services, fields)
     return Assumption(name, fields, new_images, if_not, has_pods=True)
 
 
@@ -192,8 +190,7 @@ def _describe_failed_rollout(
     new: Object,
     before: Snapshot,
     services: Mapping[str, Service] | None,
-    *,
-    only_image: bool,
+    fields: Collection[str],
 ) -> str:
     """Return a sentence on what happens to a rollout whose new pods never become Ready.
 
@@ -213,17 +210,20 @@ def _describe_failed_rollout(
     kept = count_surviving_old_pods(new, ready, wanted)
     if not kept:
         return STAYS_DOWN
-    traffic = f"{format_count(kept, 'pod')} {inflect(kept, 'keeps', 'keep')} serving"
+    traffic = ""
     if services is not None:
         from kschedx.changes.detection.links.service_ports import describe_lost_traffic
 
-        traffic = describe_lost_traffic(pods_of(before, old), before, services) or traffic
+        traffic = describe_lost_traffic(pods_of(before, old), before, services)
+    if not traffic and (late := _describe_late_failure(old, new, fields)):
+        return late
+    traffic = traffic or f"{format_count(kept, 'pod')} {inflect(kept, 'keeps', 'keep')} serving"
     serving = f"the rollout stops, and {traffic}"
     settings = start_settings_of(new, before)
     if settings is not None and not settings.has_probe:
         return "Without a readiness probe, pods that start and then fail replace all old ones"
     # "If not" would also cover a pod that is Ready and does not work.
-    if settings is None or not only_image:
+    if settings is None or fields:
         return f"If a new pod never becomes Ready, {serving}"
     return f"If not, {serving}"
 

@@ -90,7 +90,9 @@ def _action_of(change: NetChange) -> ChangeAction | None:
     if change.before.is_absent:
         return ChangeAction.CREATED
     is_edit = change.requested_object.manifest is None
-    return ChangeAction.UPDATED if is_edit or change.before.document else ChangeAction.WRITTEN
+    old = change.writes[0].before  # unlike `change.before`, what the write was compared with
+    is_compared = is_edit or old.document or old.typed_object
+    return ChangeAction.UPDATED if is_compared else ChangeAction.WRITTEN
 
 
 def _changed_fields(change: NetChange) -> tuple[str, ...]:

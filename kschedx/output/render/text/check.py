@@ -57,10 +57,13 @@ def render_check(report: CheckReport, style: Style, *, verbose: bool = False) ->
     shows_everything = verbose or style.details
     shows_changes = card.change_table.is_shown(details=style.details)
     if not report.findings and not shows_everything:
-        _write_clean_pass(page, report, card.tone)
+        source = source_sentence(page)
+        _write_clean_pass(page, report, card.tone, "" if shows_changes else source)
         if shows_changes:
             page.blank_line()
             write_changes(page, card.change_table)
+            page.blank_line()
+            page.write_prose(source, style="quiet")
         return page.text()
     if report.is_audit and not style.details:
         _write_audit(page, report.problems)
@@ -115,15 +118,14 @@ def _has_card_in_audit(problem: Problem) -> bool:
     return bool(problem.fixes) or any(row.label is Label.CHECK for row in problem.rows)
 
 
-def _write_clean_pass(page: Page, report: CheckReport, tone: str) -> None:
+def _write_clean_pass(page: Page, report: CheckReport, tone: str, source: str) -> None:
     """Write the short output of a check without findings.
 
-    It has the summary and what was read, and below them what the check does not cover.
+    It has the summary and `source`, and below them what the check does not cover.
     """
     summary = " ".join(
         (report.message, *map(as_sentence, (*report.deletion_notes, *report.omission_notes)))
     )
-    source = source_sentence(page)
     if cell_len(f"{summary} {source}") <= min(page.width, PIPE_WIDTH):
         page.write_parts((summary, tone), (f" {source}".rstrip(), "quiet"), indent=0)
     else:

@@ -131,7 +131,7 @@ def test_no_assumption_promises_old_pods_that_the_service_has_left(tmp_path):
 
     (workload, *_) = assessment_of(*command)["assumptions"]
 
-    assert f"{workload['ifNot']}." == f"If not, the rollout stops, and {LEFT}"
+    assert f"{workload['ifNot']}.".endswith(f"Ready, the rollout stops, and {LEFT}")
 
 
 def test_the_hint_accepts_a_probe_that_works_all_the_same(tmp_path):

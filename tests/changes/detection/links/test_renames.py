@@ -111,7 +111,9 @@ ACCOUNT_CASES = {
         before=[added(binding("ClusterRoleBinding", "all", "store"))],
     ),
     "it gets other rights": Case(*ACCOUNT, added(binding("RoleBinding", "less", "app"))),
-    "the pods give up their rights": Case(("AccountName: store", "AccountName: default")),
+    "the pods fall back to the default account": caution(
+        ("AccountName: store", "AccountName: default"), says="run as the account default"
+    ),
 }
 
 
