@@ -113,6 +113,9 @@ _WORDS: Final[Mapping[Why, str | Callable[..., str]]] = {
     ),
     Why.NO_NODES: "it has no nodes" + _SO_NEW_NODE_IS_UNKNOWN,
     Why.NO_READY_NODE: "none of its nodes is ready" + _SO_NEW_NODE_IS_UNKNOWN,
+    Why.READY_NODES_CORDONED: (
+        "its Ready nodes are cordoned, and the autoscaler may expect a new one to differ from them"
+    ),
     Why.NODES_NOT_MATCHED: "nothing shows which nodes are its own" + _SO_NEW_NODE_IS_UNKNOWN,
     Why.FIRST_NODES_STARTING: "its first nodes are starting" + _SO_NEW_NODE_IS_UNKNOWN,
     Why.IN_OTHER_ZONE: "it is in zone {zone}, and the pod needs another",

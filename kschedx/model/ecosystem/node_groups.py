@@ -139,10 +139,8 @@ GKE Autopilot does that, for example. kschedx normally detects it from the names
 Redaction changes these names, so redacted snapshots use this label instead.
 """
 
-AUTOSCALER_TAINTS: Final = (
-    "ToBeDeletedByClusterAutoscaler",
-    "DeletionCandidateOfClusterAutoscaler",
-)
+TO_BE_DELETED_TAINT: Final = "ToBeDeletedByClusterAutoscaler"
+AUTOSCALER_TAINTS: Final = (TO_BE_DELETED_TAINT, "DeletionCandidateOfClusterAutoscaler")
 """The keys of the taints that Cluster Autoscaler puts on nodes that it removes or may remove."""
 AUTOSCALER_NAME: Final = "cluster-autoscaler"
 AUTOSCALER_IMAGE: Final = lazy_compile(rf"(?:.*/)?{AUTOSCALER_NAME}(?:-[a-z0-9]+)?(?:[:@].*)?")

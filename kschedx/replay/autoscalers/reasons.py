@@ -53,6 +53,7 @@ class Why(enum.Enum):
     # A node group without an existing node that shows what a new one would be like
     NO_NODES = auto()
     NO_READY_NODE = auto()
+    READY_NODES_CORDONED = auto()
     NODES_NOT_MATCHED = auto()
     FIRST_NODES_STARTING = auto()
     IN_OTHER_ZONE = auto()

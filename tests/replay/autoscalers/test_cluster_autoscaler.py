@@ -79,11 +79,17 @@ CASES: dict[str, tuple[Sequence[Node], ConfigMap | None, Mapping[str, Any], str]
             "does not tolerate taint example.com/starting:NoSchedule"
         ),
     ),
-    "no node is ready": (
+    "a person has cordoned the only node": (
         [worker(unschedulable=True)],
         status(group()),
         {},
-        "none of its nodes is ready, so the labels, taints and size of a new one are not known",
+        "its Ready nodes are cordoned, and the autoscaler may expect a new one to differ from them",
+    ),
+    "the autoscaler removes the only node": (
+        [worker(unschedulable=True, taints=[taint("ToBeDeletedByClusterAutoscaler")])],
+        status(group()),
+        {},
+        "Cluster Autoscaler would add a node: node group workers",
     ),
     "the autoscaler manages other groups only": (
         [worker()],

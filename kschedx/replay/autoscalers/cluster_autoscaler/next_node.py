@@ -80,13 +80,16 @@ class NextNodes:
         return scheduler_rejection(pod, name, larger.cluster, self._scheduler)
 
     def _answer_without_template(self, group: NodeGroup, pod: Pod) -> GroupAnswer:
-        """Return the answer of a group that has no Ready node to copy."""
+        """Return the answer of a group that has no Ready, uncordoned node to copy."""
         if group.skip_reason and not group.is_scaling_up:
             return GroupAnswer(group.name, group.skip_reason)
         if why := why_unusable(group, pod, self._packing.cluster.snapshot):
             return GroupAnswer(group.name, why)
         if group.nodes:
-            return GroupAnswer(group.name, Reason(Why.NO_READY_NODE), is_decided=False)
+            nodes = (group.cluster.nodes[name].node for name in group.nodes)
+            has_ready_node = any(node.readiness in ("", "True") for node in nodes)
+            state = Why.READY_NODES_CORDONED if has_ready_node else Why.NO_READY_NODE
+            return GroupAnswer(group.name, Reason(state), is_decided=False)
         if group.size:  # the status says that it has or gets nodes, but none was found
             state = Why.FIRST_NODES_STARTING if group.upcoming_node_count else Why.NODES_NOT_MATCHED
             return GroupAnswer(group.name, Reason(state), is_decided=False)

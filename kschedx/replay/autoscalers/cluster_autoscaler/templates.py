@@ -31,7 +31,11 @@ from kschedx.model.cluster.views.node_view import NodeView
 from kschedx.model.cluster.views.pod_view import PodView
 from kschedx.model.cluster.workloads.ownership import Owner, is_one_per_node, owner_of
 from kschedx.model.ecosystem.karpenter import INSTANCE_TYPE
-from kschedx.model.ecosystem.node_groups import NODE_GROUP_LABEL, PROPOSED_GROUP_PREFIX
+from kschedx.model.ecosystem.node_groups import (
+    NODE_GROUP_LABEL,
+    PROPOSED_GROUP_PREFIX,
+    TO_BE_DELETED_TAINT,
+)
 from kschedx.model.ecosystem.node_kinds import GPU_MODEL_LABELS
 from kschedx.model.snapshot.config_maps import read_node_template
 from kschedx.model.snapshot.group_members import with_group_label
@@ -160,6 +164,7 @@ def templates_of(
 
     keys = tuple(sorted({*keys, INSTANCE_TYPE} - {HOSTNAME, ZONE}))
     examples = _ready_examples(group, keys) or _examples_before_simulation(group)
+    examples = examples or _examples_being_removed(group)
     if not group.nodes and group.zone:  # the groups of a pool differ only in their zones
         groups_of_pool = (other for other in groups if other.pool == group.pool)
         examples = [node for other in groups_of_pool for node in _ready_examples(other, keys)]
@@ -210,6 +215,21 @@ def _examples_before_simulation(group: NodeGroup) -> list[NodeView]:
     nodes = filter(None, (original_snapshot.get(Node, name) for name in sorted(group.nodes)))
     views = (NodeView(node, group.cluster.nodes[node.name].pods) for node in nodes)
     return [view for view in views if _kind_if_ready((), view)]
+
+
+def _examples_being_removed(group: NodeGroup) -> list[NodeView]:
+    """Return the group's Ready nodes that the autoscaler itself has cordoned, to remove them.
+
+    It has seen them uncordoned just before, and so remembers their template. Upstream:
+    nodeInfoCache. For another cordon, that depends on when the autoscaler was last restarted.
+    """
+    views = (group.cluster.nodes[name] for name in sorted(group.nodes))
+    return [
+        view
+        for view in views
+        if view.node.readiness in ("", "True")
+        and any(taint.key == TO_BE_DELETED_TAINT for taint in view.node.spec.taints)
+    ]
 
 
 def _kind_if_ready(keys: tuple[str, ...], view: NodeView) -> list[Hashable]:
