@@ -200,6 +200,19 @@ BUDGET_RULES: Final[Mapping[tuple[str, str], BudgetRules]] = {
 """The rules for the budgets of a custom resource, by its (API group, kind)."""
 
 
+class DrainSetting(Record, kw_only=True):
+    """A setting with which an operator itself ends the condition for which it keeps a budget."""
+
+    action: str
+    """The instruction for the user."""
+    resource: str
+    """The kind and group of the setting, as kubectl takes them."""
+    name: str
+    value: str
+    note: str
+    """What the user must know before the change."""
+
+
 class UnsimulatedOperator(Record, kw_only=True):
     """What is known about the budgets of an operator that is not simulated."""
 
@@ -209,6 +222,7 @@ class UnsimulatedOperator(Record, kw_only=True):
     """The resources to `kubectl get` in order to see why a blocking budget stays."""
     look_for: str = ""
     """What to look for in those resources."""
+    drain_setting: DrainSetting | None = None
     instances: str = ""
     """The field with the number of a database's pods, if a switchover needs a second one."""
     switch: str = ""
@@ -220,6 +234,13 @@ UNSIMULATED_OPERATORS: Final[Mapping[str, UnsimulatedOperator]] = {
         lifts="Longhorn lifts it once the node holds no volume's last healthy replica",
         resources="replicas.longhorn.io",
         look_for="a volume whose replicas are all on this node: it needs one on another",
+        drain_setting=DrainSetting(
+            action="Have Longhorn copy a volume's last replica off each node that is cordoned",
+            resource="settings.longhorn.io",
+            name="node-drain-policy",
+            value="block-for-eviction-if-contains-last-replica",
+            note="needs Longhorn 1.6 or newer, and free disk space on another node",
+        ),
     ),
     # EDB's operator is based on CloudNativePG, and has the same fields.
     "postgresql.k8s.enterprisedb.io": UnsimulatedOperator(

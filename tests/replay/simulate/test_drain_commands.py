@@ -97,7 +97,18 @@ def test_force_is_offered_with_what_it_destroys() -> None:
             True,
             [("Check", "kubectl describe store.db.example.com db -n default")],
         ),
-        ("longhorn.io/v1beta2", True, [("Check", "kubectl get replicas.longhorn.io -n default")]),
+        (
+            "longhorn.io/v1beta2",
+            True,
+            [
+                (
+                    "Run",
+                    "kubectl patch settings.longhorn.io node-drain-policy -n default --type=merge "
+                    """-p '{"value":"block-for-eviction-if-contains-last-replica"}'""",
+                ),
+                ("Check", "kubectl get pdb db -n default"),
+            ],
+        ),
     ],
 )
 def test_budget_of_an_unknown_operator_gets_a_step_that_is_new(

@@ -9,18 +9,24 @@ simulated drain, and a budget's `key` is its "namespace/name".
 from collections.abc import Iterator
 
 from kschedx.advice.edits.drains import cordon
-from kschedx.advice.edits.manual import ManualStep, no_fix_step, reading_step
+from kschedx.advice.edits.manual import NO_FIX, ManualStep, no_fix_step, reading_step
 from kschedx.advice.kubectl import checks
 from kschedx.advice.kubectl.checks import Check
 from kschedx.advice.kubectl.diffs import field_diff
 from kschedx.advice.remedy_kinds import RemedyKind
+from kschedx.base.record import replace
 from kschedx.changes.scenarios.drain.maintenance import SimulatedMaintenance
 from kschedx.model.cluster.wording.command_line import (
     CommandLine,
+    join_commands,
 )
-from kschedx.model.cluster.wording.printed_commands import kubectl, log_command
+from kschedx.model.cluster.wording.printed_commands import compact_json, kubectl, log_command
 from kschedx.model.cluster.workloads.operators import OperatorResource, operator_of_pod
-from kschedx.model.ecosystem.operator_budgets import UNSIMULATED_OPERATORS, UnsimulatedOperator
+from kschedx.model.ecosystem.operator_budgets import (
+    UNSIMULATED_OPERATORS,
+    DrainSetting,
+    UnsimulatedOperator,
+)
 from kschedx.replay.simulate.live_pod import LivePod
 from kschedx.rows.row import Label, Row
 
@@ -67,9 +73,35 @@ def unsimulated_operator_steps(simulated: SimulatedMaintenance) -> Iterator[Manu
         # `instances` names the field that sets the number of instances; empty if none is known.
         if operator.instances and _has_single_pod(blocked.pod, owner, simulated):
             yield from _single_instance_steps(key, owner, operator)
-        else:
-            yield _cordon_or_inspect_step(key, owner, operator, blocked.pod, simulated)
+            return
+        step = _cordon_or_inspect_step(key, owner, operator, blocked.pod, simulated)
+        has_other_node = len(simulated.world.cluster.nodes) > 1
+        if operator.drain_setting and has_other_node:
+            yield _setting_step(key, operator.drain_setting, blocked.pod, simulated)
+            # A fix is known now, and it comes before the search for the cause.
+            notes = tuple(row for row in step.notes if row != NO_FIX)
+            step = replace(step, notes=notes, remedy=RemedyKind.STEP_ASIDE)
+        yield step
         return
+
+
+def _setting_step(
+    key: str, setting: DrainSetting, blocked: LivePod, simulated: SimulatedMaintenance
+) -> ManualStep:
+    """Return the advice to let the operator move the data for which it keeps the budget `key`."""
+    in_namespace = "-n", key.partition("/")[0]
+    patch = "--type=merge", "-p", compact_json({"value": setting.value})
+    commands = [kubectl("patch", setting.resource, setting.name, *in_namespace, *patch)]
+    # With an early cordon, the time for the copy does not count against the drain's timeout.
+    if cordon_command := _cordon_command(blocked, simulated):
+        commands.append(cordon_command)
+    return ManualStep(
+        setting.action,
+        (Row(Label.NOTE, setting.note),),
+        join_commands(commands),
+        expected_result="the operator lifts its budget once the data is copied",
+        remedy=RemedyKind.STEP_ASIDE,
+    ).with_check(budget_check(key))
 
 
 def _cordon_command(live: LivePod, simulated: SimulatedMaintenance) -> CommandLine:
