@@ -17,7 +17,7 @@ from kschedx.advice.edits.creation import LowerSecurityLevel
 from kschedx.advice.edits.edit import Edit
 from kschedx.advice.edits.nodes import LabelNode, RemoveTaint
 from kschedx.advice.edits.placement import AddToleration, DropNodeAffinity, WidenNodeAffinity
-from kschedx.advice.edits.rollback import TakeBack
+from kschedx.advice.edits.rollback import LeaveOutStep, TakeBack
 from kschedx.advice.fix import Fix
 from kschedx.advice.order import corrects_mistake
 from kschedx.advice.problem import Problem
@@ -126,7 +126,10 @@ def gives_up_change(candidate: Fix, problem: Problem, others: Sequence[Fix]) -> 
     working = list(_working_candidates(others))
     if isinstance(candidate.edits[0], TakeBack):
         # Only an alternative that costs nothing, and leaves no workload at risk, is better.
-        alternatives = (other for other in working if not isinstance(other.edits[0], TakeBack))
+        alternatives = [other for other in working if not isinstance(other.edits[0], TakeBack)]
+        if isinstance(candidate.edits[0], LeaveOutStep):
+            # The drain still takes place, so the step is not worth a new node.
+            alternatives = [other for other in alternatives if AddNode.code not in other.codes]
         return any(
             not (
                 other.trial.price.drawbacks

@@ -321,3 +321,9 @@ class TakeBack(CorrectChange):
     usual_kind: ClassVar[RemedyKind] = RemedyKind.ROLLBACK
     cost: ClassVar[Cost] = Cost.RULE_LOOSENED
     corrects_misspelling: ClassVar[bool] = False
+
+
+class LeaveOutStep(TakeBack):
+    """An edit that gives up a step of the user's script, because it gets a later drain stuck."""
+
+    usual_kind: ClassVar[RemedyKind] = RemedyKind.STEP_ASIDE

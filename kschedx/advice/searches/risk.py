@@ -22,7 +22,7 @@ from kschedx.advice.fix import Fix, Relation
 from kschedx.advice.fixes import Fixes
 from kschedx.advice.pipeline import FixSearch, KnownFixes, advise
 from kschedx.advice.problem import Problem, UserChange
-from kschedx.advice.remedies.drains.manual import last_resort_fixes
+from kschedx.advice.remedies.drains.manual import last_resort_fixes, skip_drain_fixes
 from kschedx.advice.remedies.drains.remedy import advice_for_drain
 from kschedx.advice.remedies.manifest_steps import manual_fixes_for_origin
 from kschedx.advice.remedies.new_nodes.room_for_change import later_obstacle
@@ -158,8 +158,12 @@ class ChangeSearch(FixSearch):
             )
             if can_roll_back:
                 allowed += rollback_for_stuck_rollout(analysis)
+        advice = list(advice_for_drain(goal, allowed))
+        blockers = goal.drain.blockers if goal.drain else None
+        if blockers and self.result and self.result.has_command_after_stuck_drain:
+            advice += skip_drain_fixes(blockers.stuck_run)
         return [
-            *advice_for_drain(goal, allowed),
+            *advice,
             *(_as_warning(fix, goal) for fix in solved if fix.reason_to_avoid),
         ]
 

@@ -291,6 +291,15 @@ class ChangeResult(Record, dict=True):
         return False
 
     @property
+    def has_command_after_stuck_drain(self) -> bool:
+        """Whether the script has a drain that gets stuck, and that is not its last command."""
+        return any(
+            command.end.whole_command is not command.simulated_script.commands[-1]
+            for command in self.commands
+            if command.end.is_stuck_drain
+        )
+
+    @property
     def line_of_stuck_drain(self) -> int:
         """The line of the script's first drain that gets stuck; 0 if there is none."""
         return next((command.line for command in self.commands if command.end.is_stuck_drain), 0)

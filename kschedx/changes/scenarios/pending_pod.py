@@ -98,6 +98,7 @@ def pending_summary(
     changed since begins with "by then". Without `lists_obstacles`, only the first one is named.
     """
     from kschedx.diagnosis.diagnoses.capacity.lacks_room import describe_shortage
+    from kschedx.diagnosis.diagnoses.nodes.unavailable import CordonedNodes
     from kschedx.diagnosis.diagnoses.table import diagnose
     from kschedx.diagnosis.investigation import Investigation
 
@@ -116,6 +117,11 @@ def pending_summary(
             replace(row, text=f"by then, {row.text}") if row.label in later_labels else row
             for row in rows
         ]
+
+    diagnosis = investigation.diagnosis
+    if isinstance(diagnosis, CordonedNodes) and diagnosis.is_only_counted(evidence):
+        # The change may have cordoned them, and then the user cannot look them up.
+        rows.append(Row(Label.NODES, f"{diagnosis.node_names_text} are cordoned"))
 
     # The reason gets long if some nodes lack room, and `other_rejection_groups` reject the pod for
     # other causes.

@@ -35,7 +35,7 @@ class CorrectionResult(Record):
     again.
     """
     blocks_other_command: bool = False
-    """Whether the blamed parts are not in workloads, and get another command stuck."""
+    """Whether the blamed parts get another command stuck, as opposed to their own rollout."""
     corrected_parts: tuple[ChangePart, ...] = ()
     """The parts that the first fix changes, in all objects."""
     corrects_typo: bool = False

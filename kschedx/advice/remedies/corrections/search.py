@@ -15,7 +15,7 @@ from collections.abc import Iterator, Sequence
 from functools import partial
 from typing import Final
 
-from kschedx.advice.edits.rollback import CorrectChange, KeepObject, TakeBack
+from kschedx.advice.edits.rollback import CorrectChange, KeepObject, LeaveOutStep, TakeBack
 from kschedx.advice.fix import Fix
 from kschedx.advice.remedies.corrections.at_fault import RETENTION_POLICY
 from kschedx.advice.remedies.corrections.blame import (
@@ -41,6 +41,7 @@ from kschedx.base.record import Record, field, replace
 from kschedx.base.work import Allowance, SearchKind, Units, charge_ahead
 from kschedx.changes.deploy.treatments import Treatment
 from kschedx.changes.verdicts.risk import (
+    DRAIN,
     Doubt,
     DoubtCode,
     Issue,
@@ -182,7 +183,7 @@ class _Search(Record):
         suspects = list(result.corrected_parts or blame.suspects)
         # If the change is a single deliberate value, the answer has named that already.
         treatments = [part.treatment for part in blame.change.parts]
-        is_single_value = treatments == [Treatment.SIMULATED]
+        is_single_value = treatments == [Treatment.SIMULATED] and not self._is_about_stuck_drain
         is_narrow = only_mistakes and not _has_several_obstacles(blame.issue)
         if is_narrow or is_single_value or isinstance(blame.issue, Doubt):
             suspects = [part for part in suspects if self._is_mistake(part)]
@@ -255,8 +256,9 @@ class _Search(Record):
 
     def _test_leaving_out(self, parts: Sequence[ChangePart]) -> list[Fix]:
         """Return the fix that gives up deliberate parts of the change; empty if that fails."""
+        edit_class = LeaveOutStep if self._is_about_stuck_drain else TakeBack
         with Allowance(SearchKind.BLAME):
-            if tested := self._tested(self._earlier_values(parts), TakeBack):
+            if tested := self._tested(self._earlier_values(parts), edit_class):
                 # Without a rollout, it has no outcome that shows that the risk is gone.
                 fix = tested.candidate
                 return [fix if fix.outcome else fix.with_trial(proof=Proof.SOLVES)]
@@ -286,8 +288,16 @@ class _Search(Record):
             corrected_parts=blamed,
         )
 
+    @property
+    def _is_about_stuck_drain(self) -> bool:
+        """Whether the issue is a stuck drain. A drain is no part, so any part is another step."""
+        issue = self.blame.issue
+        return issue.code is RiskCode.STUCK and issue in self.blame.change.result.risks_of(DRAIN)
+
     def _blocks_other_command(self, parts: Sequence[ChangePart]) -> bool:
-        """Return whether the parts are not in workloads, and get another command stuck."""
+        """Return whether the parts get another command stuck, as opposed to their own rollout."""
+        if self._is_about_stuck_drain:
+            return True
         changes_workload = any(
             isinstance(part.write.after.typed_object or part.write.before.typed_object, Workload)
             for part in parts

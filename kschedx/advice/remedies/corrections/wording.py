@@ -99,6 +99,8 @@ class ReplacedPart(Record):
             return f"leave out the {'deletion' if part.is_deletion else 'write'} of"
         if correction.path != part.path:
             return self._clause_for_other_key()
+        if part.path == ("spec", "unschedulable") and part.new_value is True:
+            return "leave out the cordon of"
         if correction.value is None:
             if part.may_hide_old_value:
                 return f"keep the earlier {part.field} of"

@@ -100,7 +100,13 @@ def _steps_to_satisfy_budget(
         real_pods = [p for p in pods if p and not (p.terminal or simulated.is_new(p))]
         if first_down_pod(live for live in real_pods if live.node or not has_fix):
             awaited = _pods_to_get_ready(simulated, key, real_pods, pending_first=not has_fix)
-            yield _repair_step(awaited, world.initial.cluster)
+            step = _repair_step(awaited, world.initial.cluster)
+            # A Pending pod that can run only on the drained node would then have to leave it again.
+            needs_drained_node = any(
+                not live.node and tied_node(live, simulated)[0] == blocked.pod.node
+                for live in awaited
+            )
+            yield replace(step, is_guess=True) if needs_drained_node else step
         elif not obstacle:
             # New pods that fail are assumed to have the fault of the evicted ones.
             failing = world.initial.unready_pods.failing_pods_of(
@@ -204,6 +210,26 @@ def _deletion_step(live: LivePod) -> ManualStep:
         deleted_pods=(live.key,),
     )
     return step.with_check(_events_check(live))
+
+
+def skip_drain_fixes(simulated: SimulatedMaintenance) -> list[Fix]:
+    """Return the advice to leave a script's drain out, if a budget blocks that of the only node."""
+    nodes = simulated.world.initial.cluster.nodes
+    is_at_budget = any(blocked.budgets for blocked in simulated.blocked_pods)
+    if len(nodes) != 1 or len(simulated.world.cluster.nodes) != 1 or not is_at_budget:
+        return []
+    step = ManualStep(
+        f"Leave the drain out of the script, as the pods of {min(nodes)} have no other node",
+        (
+            Row(
+                Label.HARM, "if the node restarts, its pods are down meanwhile, without an eviction"
+            ),
+        ),
+        expected_result="the script goes on with its next command",
+        remedy=RemedyKind.STEP_ASIDE,
+        repairs_cause=True,
+    )
+    return [Fix.of_manual_step(step)]
 
 
 def last_resort_fixes(simulated: SimulatedMaintenance, run: DrainRun) -> tuple[Fix, ...]:

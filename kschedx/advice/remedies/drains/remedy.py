@@ -16,6 +16,7 @@ from kschedx.advice.edits.added_nodes import AddNode
 from kschedx.advice.edits.drains import OneNodeAtATime
 from kschedx.advice.edits.edit import Edits
 from kschedx.advice.fix import Fix
+from kschedx.advice.remedies.drains.finishing_pods import finishing_step
 from kschedx.advice.remedies.drains.manual import last_resort_fixes, with_advice_on_budget
 from kschedx.advice.remedies.drains.room import with_node_edits
 from kschedx.advice.remedies.drains.ways import (
@@ -92,9 +93,14 @@ def propose_for_stuck_drain(goal: GoalSearch) -> Iterator[ProposedEdits]:
     drained_nodes = plan.nodes if plan.replacement is None else (stuck.stuck_node_name,)
     has_other_node = not plan.cluster.nodes.keys() <= set(drained_nodes)
     # Bypass the budgets only if the pods have nowhere to go, or if there is no other advice.
-    if not has_other_node or not advice_for_drain(goal, goal.working_fixes):
+    if not has_other_node or all(map(_is_partial_wait, advice_for_drain(goal, goal.working_fixes))):
         bypass = _FixBuilder(goal, stuck, blocked_by_budgets, (PodRemedies.bypass_budgets,))
         yield from islice(bypass.candidates(), 1)
+
+
+def _is_partial_wait(fix: Fix) -> bool:
+    """Return whether the fix waits for some pods to end, while others block the drain too."""
+    return fix.remedy_kind is RemedyKind.WAIT and not fix.counts_as_solution
 
 
 def advice_for_drain(goal: GoalSearch, fixes: Sequence[Fix]) -> Sequence[Fix]:
@@ -113,7 +119,10 @@ def advice_for_drain(goal: GoalSearch, fixes: Sequence[Fix]) -> Sequence[Fix]:
     last_resorts = (
         last_resort_fixes(blockers.stuck_run, goal.drain.run_report) if has_only_risky_flags else ()
     )
-    return with_advice_on_budget(at_budget, (*last_resorts, *fixes))
+    advice = with_advice_on_budget(at_budget, (*last_resorts, *fixes))
+    if waiting := finishing_step(at_budget, blockers.pod_by_budget.values()):
+        advice.append(Fix.of_manual_step(waiting))
+    return advice
 
 
 def _is_stuck(simulated: SimulatedMaintenance) -> bool:

@@ -38,6 +38,7 @@ from kschedx.model.api.workloads.workload import Scalable, Workload
 from kschedx.model.cluster.wording.references import ObjectIdentity, ObjectName
 from kschedx.model.cluster.workloads.budgets import (
     BudgetIndex,
+    forbids_every_eviction,
     format_budget_limit,
     needs_replica_count,
     never_allows_eviction,
@@ -298,12 +299,19 @@ def _budgets_that_cannot_count(
         names = name_pods(at_fault, world, budget.namespace)
         lack = "a controller with replicas" if at_fault[0].owner else "a controller"
         harm = "it allows no eviction, so a node with one of its pods cannot be drained"
+        limit = format_budget_limit(budget.spec)
+        problem = "cannot count its pods"
+        reason = f"{limit} needs a replica count, but it selects {names} without {lack}"
+        rows = [Row(Label.HARM, harm)]
+        if forbids_every_eviction(budget.spec):  # so a count would not help
+            rows.append(Row(Label.THEN, f"it also {problem}: {reason}"))
+            problem = "would never allow an eviction"
+            reason = f"it has {limit}"
         origin = RiskOrigin(
             subjects[key],
-            f"{ObjectName.of(budget)} cannot count its pods",
-            f"{format_budget_limit(budget.spec)} needs a replica count, "
-            f"but it selects {names} without {lack}",
-            (Row(Label.HARM, harm),),
+            f"{ObjectName.of(budget)} {problem}",
+            reason,
+            tuple(rows),
             facts=BudgetCannotCount(budget, sum(live.ready for live in pods)),
             suspect_fields=BUDGET_LIMIT if key in in_manifests else (),
             about=f"count {budget.name}",

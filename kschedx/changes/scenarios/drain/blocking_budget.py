@@ -17,7 +17,11 @@ from kschedx.changes.scenarios.drain.report import DrainSummary
 from kschedx.changes.scenarios.missing_pods import pod_name, why_pod_stays_pending
 from kschedx.changes.scenarios.pods import describe_unready_pod, name_pods, why_not_removed
 from kschedx.model.api.policy import PodDisruptionBudget
-from kschedx.model.cluster.workloads.budgets import format_budget_limit, never_allows_eviction
+from kschedx.model.cluster.workloads.budgets import (
+    forbids_every_eviction,
+    format_budget_limit,
+    never_allows_eviction,
+)
 from kschedx.replay.simulate.controllers.disruption import covered_pods, uncountable_pods
 from kschedx.replay.simulate.live_pod import LivePod
 from kschedx.rows.row import Label, Row
@@ -95,7 +99,11 @@ def _explain_by_pod_counts(simulated: SimulatedMaintenance, blocked: UnevictedPo
     rule = format_budget_limit(budget.spec)
     covered = covered_pods(world, key)
     if why := _why_not_counted(simulated, blocked, covered):
-        return DrainSummary(f"{name} cannot count its pods", (Row(Label.WHY, why),))
+        if not forbids_every_eviction(budget.spec):
+            return DrainSummary(f"{name} cannot count its pods", (Row(Label.WHY, why),))
+        # A count would not help. But a higher limit of the same form would not help either.
+        then = Row(Label.THEN, f"it also cannot count its pods: {why}")
+        return DrainSummary(f"{name} has {rule}, and so never allows an eviction", (then,))
     if never_allows_eviction(budget.spec, status.expected_pods):
         pods = format_count(status.expected_pods, "pod")
         return DrainSummary(f"{name} has {rule} for {pods}, and so never allows an eviction")

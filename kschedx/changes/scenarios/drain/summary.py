@@ -18,6 +18,7 @@ from kschedx.changes.scenarios.drain.blocked_pods import (
     needed_options,
 )
 from kschedx.changes.scenarios.drain.damage import long_grace_period_rows
+from kschedx.changes.scenarios.drain.finishing_pods import waits_for_pods_to_end
 from kschedx.changes.scenarios.drain.kubectl import BlockReason
 from kschedx.changes.scenarios.drain.maintenance import SimulatedMaintenance
 from kschedx.changes.scenarios.drain.report import DrainRun, DrainSummary
@@ -215,6 +216,8 @@ class DrainSummarizer(Record, dict=True):
                 "and leaves it cordoned."
             )
         if stuck_node.outcome_code == "waits":
+            if waits_for_pods_to_end(simulated):
+                return f"The {self._noun} waits{at_node} at least until the pod has finished."
             has_terminating_pod = any(blocked.pod.terminating for blocked in simulated.blocked_pods)
             if has_terminating_pod or side_effects.describe_who_may_unblock(simulated):
                 return f"The {self._noun} waits{at_node} until that changes."

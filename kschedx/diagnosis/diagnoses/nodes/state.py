@@ -19,7 +19,7 @@ from kschedx.diagnosis.diagnoses.storage.claims import VolumeLocation, volume_lo
 from kschedx.diagnosis.evidence import Evidence
 from kschedx.diagnosis.forecasts.outlook import STAYS, Outlook, waiting_outlook
 from kschedx.diagnosis.rejections.blockers import is_cordon
-from kschedx.diagnosis.rejections.funnel import FunnelStage, only_nodes, stage_of
+from kschedx.diagnosis.rejections.funnel import FunnelStage, RejectionGroup, only_nodes, stage_of
 from kschedx.diagnosis.rejections.node_rows import name_or_count_nodes, node_rows
 from kschedx.diagnosis.resources.rows import use_rows
 from kschedx.diagnosis.situation import Situation
@@ -37,15 +37,20 @@ def describe_usable_nodes(evidence: Evidence) -> str:
     return f"{format_all_nodes(len(nodes))}{evidence.node_scope_text}{name}"
 
 
+def _other_usable_groups(nodes: Sequence[str], evidence: Evidence) -> Sequence[RejectionGroup]:
+    """Return the groups of the nodes that the pod may use, besides `nodes`."""
+    funnel = evidence.funnel
+    usable = {*funnel.remaining_nodes, *funnel.ignored_unavailable_nodes}
+    return only_nodes(funnel.groups, usable.difference(nodes))
+
+
 def describe_node_problem(nodes: Sequence[str], problem: str, evidence: Evidence) -> str:
     """Return what is wrong with some nodes, such as "n1 is cordoned, and no other node has room".
 
     `problem` is the part that follows the nodes, such as "is cordoned". The clause does not say how
     many other nodes there are, because the rows below the headline do.
     """
-    funnel = evidence.funnel
-    usable = {*funnel.remaining_nodes, *funnel.ignored_unavailable_nodes}
-    other_groups = only_nodes(funnel.groups, usable.difference(nodes))
+    other_groups = _other_usable_groups(nodes, evidence)
     if not other_groups:
         return f"{describe_usable_nodes(evidence)} {problem}"
     are_others_full = all(group.stage is FunnelStage.CAPACITY for group in other_groups)
@@ -152,6 +157,10 @@ class NodeStateDiagnosis(Diagnosis):
     def singular_or_plural(self, singular: str, plural: str) -> str:
         """Return `singular` if the diagnosis is about one node, and otherwise `plural`."""
         return inflect(len(self.nodes), singular, plural)
+
+    def is_only_counted(self, evidence: Evidence) -> bool:
+        """Return whether the reason has words such as "both nodes", and not their names."""
+        return len(self.nodes) > 1 and not _other_usable_groups(self.nodes, evidence)
 
     def node_state(self, evidence: Evidence) -> str:
         """Return the state of the nodes as the words after "is" or "are", such as "cordoned"."""

@@ -116,6 +116,11 @@ def never_allows_eviction(spec: PodDisruptionBudgetSpec, pods: int) -> bool:
     return budget_health(spec, pods, pods).disruptions_allowed == 0
 
 
+def forbids_every_eviction(spec: PodDisruptionBudgetSpec) -> bool:
+    """Return whether a budget allows no eviction, however many pods it has."""
+    return spec.max_unavailable in (0, "0%") or spec.min_available == "100%"
+
+
 def needs_replica_count(spec: PodDisruptionBudgetSpec) -> bool:
     """Return whether the budget's limit refers to the replicas of its pods' controllers."""
     return spec.max_unavailable is not None or isinstance(spec.min_available, str)
