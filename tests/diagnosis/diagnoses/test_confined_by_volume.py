@@ -35,3 +35,15 @@ def test_the_first_row_on_nodes_names_the_avoided_pod(tmp_path, count, subject):
     assert nodes["text"].startswith(subject)
     assert "pod db-1" in nodes["text"]
     assert not nodes["isDetail"]
+
+
+def test_reason_names_the_cordoned_node_in_the_zone_of_the_volume(tmp_path):
+    nodes = node("a0", {ZONE: "a"}, unschedulable=True), node("b0", {ZONE: "b"})
+    items = [*nodes, pod(), bound(), volume(ZONE, "a")]
+    path = tmp_path / "cluster.json"
+    path.write_text(json.dumps({"apiVersion": "v1", "kind": "List", "items": items}))
+
+    out = ask("why", "default/db-0", "-f", str(path), "--complete", "-o", "json").out
+
+    [found] = json.loads(out)["explanations"]
+    assert found["diagnosis"]["reason"].endswith("the only node there, a0, is cordoned")

@@ -12,7 +12,7 @@ from collections.abc import Iterator, Sequence, Set
 from typing import Final, Self
 
 from kschedx.base.record import replace
-from kschedx.base.words import format_all_nodes, inflect, join_names, noun_and_names
+from kschedx.base.words import format_all_nodes, inflect, join_few_names, join_names, noun_and_names
 from kschedx.diagnosis.diagnoses.diagnosis import Diagnosis
 from kschedx.diagnosis.diagnoses.storage.claims import (
     VolumeLocation,
@@ -22,7 +22,7 @@ from kschedx.diagnosis.diagnoses.storage.claims import (
 )
 from kschedx.diagnosis.diagnoses.storage.limits import attachments_row
 from kschedx.diagnosis.evidence import Evidence
-from kschedx.diagnosis.rejections.blockers import is_cordon_taint
+from kschedx.diagnosis.rejections.blockers import is_cordon, is_cordon_taint
 from kschedx.diagnosis.rejections.funnel import FunnelStage, RejectionGroup, only_nodes
 from kschedx.diagnosis.rejections.node_rows import name_or_count_nodes, rejection_rows
 from kschedx.diagnosis.rejections.predicates import cordon_clause, describe_obstacle
@@ -173,6 +173,10 @@ class VolumeInZone(Diagnosis):
             return f"no node {qualifier} has {format_request(cause.resource, evidence)} free"
         if isinstance(cause, PodAntiAffinityConflict):
             return f"its anti-affinity rules out {format_all_nodes(count)} {qualifier}"
+        if not self.local and all(is_cordon(group.cause) for group in groups):
+            # The user has to know which node to uncordon, or to keep.
+            names = join_few_names([name for group in groups for name in group.nodes])
+            qualifier = f"{qualifier}, {names},"
         return f"{format_all_nodes(count)} {qualifier} {obstacle}"
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
