@@ -168,3 +168,18 @@ def test_choosing_volcano_gives_the_verdict_that_the_scheduler_name_gives(comman
         assert ("applies only to pods whose schedulerName" in output) == bool(option)
         assessments.append(json.loads(output)["assessment"])
     assert assessments[0] == assessments[1]
+
+
+@pytest.mark.parametrize(("is_required", "has_points"), [(True, False), (False, True)])
+def test_only_the_preferred_affinity_of_a_running_pod_gives_points(score, is_required, has_points):
+    term = {"topologyKey": "kubernetes.io/hostname", "labelSelector": {}}
+    rule = {"requiredDuringSchedulingIgnoredDuringExecution": [term]}
+    if not is_required:
+        weighted = {"weight": 1, "podAffinityTerm": term}
+        rule = {"preferredDuringSchedulingIgnoredDuringExecution": [weighted]}
+    old = gang("old", "3", on="busy", affinity={"podAffinity": rule})
+    objects = [node("busy", 6), node("empty", 6), queue("q"), *old, *gang("new", "1")]
+
+    screen = score(f"ml/{objects[-1]['metadata']['name']}", objects, configuration(NODEORDER))
+
+    assert ("podaffinity 200" in screen) == has_points

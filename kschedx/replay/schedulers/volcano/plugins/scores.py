@@ -59,7 +59,8 @@ _NODE_SCORES: Final[_Scores] = (
 """Score plugins whose result depends only on the task and the node."""
 _BATCH_SCORES: Final[_Scores] = (
     ("nodeaffinity", 2, NodeAffinity.from_args({}, KUBERNETES_RELEASE)),
-    ("podaffinity", 2, InterPodAffinity(KUBERNETES_RELEASE)),
+    # Volcano passes empty arguments, so the required affinity of a running pod gives no points.
+    ("podaffinity", 2, InterPodAffinity(KUBERNETES_RELEASE, hard_pod_affinity_weight=0)),
     ("tainttoleration", 3, TaintToleration(KUBERNETES_RELEASE)),
     ("podtopologyspread", 2, PodTopologySpread(KUBERNETES_RELEASE)),
 )
