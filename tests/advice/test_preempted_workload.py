@@ -1,9 +1,11 @@
 """The card of a service that is down because a Job has preempted its only pod."""
 
+import pytest
+
 from tests.advice.cards import TODAY, YESTERDAY, output_of, why
 from tests.advice.objects import namespaced
 from tests.replay.simulate.clusters import deployment, node, pod
-from tests.screens import Screen
+from tests.screens import Screen, flat
 
 
 def preempted_wiki():
@@ -50,3 +52,21 @@ def test_evicting_the_preemptor_is_not_said_to_move_the_problem():
 
     assert row.startswith("with a higher priority, it would evict pod month-end-")
     assert "move" not in verdict
+
+
+@pytest.mark.parametrize(
+    ("uids", "victims", "count"),
+    [("aa", "its predecessor", "1 pod"), ("ab", "2 of its pods", "2 pods")],
+)
+def test_victims_are_counted_and_not_their_events(uids, victims, count):
+    objects = preempted_wiki()
+    (event,) = (item for item in objects if item["kind"] == "Event")
+    objects.remove(event)
+    objects.append(namespaced("Job", "month-end") | {"apiVersion": "batch/v1"})
+    for number, uid in enumerate(uids):
+        metadata = event["metadata"] | {"name": f"preemption-{number}"}
+        victim = event["involvedObject"] | {"uid": uid}
+        objects.append(event | {"metadata": metadata, "involvedObject": victim})
+
+    assert f"preempted {victims}" in flat(output_of(objects, "why", "deploy/wiki"))
+    assert f"preempted {count}" in flat(output_of(objects, "preempt", "job/month-end"))

@@ -151,7 +151,7 @@ def _select_events(snapshot: Snapshot) -> dict[str, Event]:
 
     events: dict[str, Event] = {}
     latest_key_by_reporter: dict[tuple[str, ...], str] = {}
-    for key, event in sorted(snapshot.all(Event).items(), key=lambda pair: pair[1].last_seen_at):
+    for key, event in _distinct_events(snapshot):
         subject = _subject_of(event, snapshot, custom_objects)
         if event.reason == PREEMPTED and id(subject) not in waiting_ids:
             # A preempted pod is deleted, so its Event moves to another pod of its controller.
@@ -179,6 +179,20 @@ def _select_events(snapshot: Snapshot) -> dict[str, Event]:
         reference = ObjectReference(subject.kind_name, subject.namespace, subject.name)
         events[key] = replace(event, involved_object=reference)
     return events
+
+
+def _distinct_events(snapshot: Snapshot) -> Iterator[tuple[str, Event]]:
+    """Yield the Events with their keys, oldest first, and one Preempted Event for each victim.
+
+    The scheduler may choose a victim again while it stops. Only the first time evicts it.
+    """
+    victim_uids: set[str] = set()
+    for key, event in sorted(snapshot.all(Event).items(), key=lambda pair: pair[1].last_seen_at):
+        if event.reason == PREEMPTED and (uid := event.involved_object.uid):
+            if uid in victim_uids:
+                continue
+            victim_uids.add(uid)
+        yield key, event
 
 
 def _ids_of_waiting_objects(snapshot: Snapshot) -> set[int]:
