@@ -331,3 +331,24 @@ def test_a_new_strategy_alone_can_block_the_next_rollout(tmp_path):
 
     for report in both_reports(tmp_path, app(1), cluster=running(tmp_path, app(0))):
         assert risks_of(report) == {"no-rollout prod/new"}
+
+
+@pytest.mark.parametrize(
+    ("item", "says"),
+    [
+        (
+            manifest("v1", "PersistentVolumeClaim", spec={"accessModes": ["ReadWriteOnce"]}),
+            "create PersistentVolumeClaim prod/new again, but without its data",
+        ),
+        (BUDGET, "create PodDisruptionBudget prod/new again"),
+    ],
+    ids=["a claim", "a budget"],
+)
+def test_a_deploy_tool_creates_a_deleted_object_again_without_its_content(item, says, tmp_path):
+    mark = {"addonmanager.kubernetes.io/mode": "Reconcile"}
+    cluster = running(tmp_path, merged(item, ["metadata", "labels"], mark))
+
+    text = messages(tried(cluster, f"kubectl delete {item['kind'].lower()} new -n prod"), "undone")
+
+    assert says in text
+    assert ("without" in text) == ("without" in says)

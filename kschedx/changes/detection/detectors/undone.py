@@ -8,7 +8,7 @@ replicas which an autoscaler has set.
 from __future__ import annotations
 
 from collections.abc import Iterator
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 from kschedx.base.record import replace
 from kschedx.changes.deploy.target import Target
@@ -36,6 +36,14 @@ from kschedx.rows.row import Label, Row
 
 if TYPE_CHECKING:
     from kschedx.changes.deploy.manifests.scaling import Scaling
+
+_NOT_IN_MANIFEST: Final = {
+    "PersistentVolumeClaim": "its data",
+    "PersistentVolume": "any data that is deleted with it",
+    "Namespace": "any data or objects that no manifest has",
+    "ConfigMap": "any values that were written to it later",
+}
+"""What an object of each kind loses if it is deleted, and then created from its manifest."""
 
 
 def detect(change: ChangeResult) -> Iterator[Risk]:
@@ -136,7 +144,7 @@ def _undone_write(write: Write, snapshot: Snapshot, *, is_by_hand: bool) -> Iter
         return
     if new and _only_restarts(write):
         return
-    what = f"the {'change' if new else 'deletion'} of {ObjectName.of(old)}"
+    action = f"undo the change of {ObjectName.of(old)}" if new else _describe_recreation(old)
     workload = ObjectName.of(old) if isinstance(old, Workload) else None
 
     manager = managed_by(old, snapshot) if is_by_hand else None
@@ -148,14 +156,21 @@ def _undone_write(write: Write, snapshot: Snapshot, *, is_by_hand: bool) -> Iter
             undoes = _changes_applied_field(write, old, snapshot)
         if undoes is not False:
             is_certain = bool(undoes) and not manager.is_policy_unknown
-            clause = f"{manager.name} {certainty_verb(is_certain=is_certain)} undo {what}"
+            clause = f"{manager.name} {certainty_verb(is_certain=is_certain)} {action}"
             subject = RiskSubject.of(Aspect.DEPLOY_TOOL, write.name, new is None, is_certain)
             yield Risk(RiskCode.UNDONE, workload, clause, is_certain=is_certain, subject=subject)
 
     if custom_owner and (new is None or _spec(old) != _spec(new)):
-        clause = f"the operator of {custom_owner} may undo {what}"
+        clause = f"the operator of {custom_owner} may {action}"
         subject = RiskSubject.of(Aspect.OPERATOR, write.name, new is None)
         yield Risk(RiskCode.UNDONE, workload, clause, is_certain=False, subject=subject)
+
+
+def _describe_recreation(deleted: Object) -> str:
+    """Return words such as "create Service shop/web again", with what that does not bring back."""
+    action = f"create {ObjectName.of(deleted)} again"
+    lost = _NOT_IN_MANIFEST.get(deleted.kind_name)
+    return f"{action}, but without {lost}" if lost else action
 
 
 def _spec(item: Object) -> object:
