@@ -17,9 +17,7 @@ from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.replay.simulate.effect import BARE_POD
 from kschedx.rows.row import Label, Row
 
-_READ_KEYS_NOTE: Final = Row(
-    Label.NOTE, "on a live cluster, --read-keys would show whether it exists"
-)
+_READ_KEYS_NOTE: Final = Row(Label.NOTE, "--read-keys would ask the API server whether it exists")
 _UNREADABLE_NOTE: Final = Row(Label.NOTE, "--read-keys could not read it, so ask somebody who may")
 
 
