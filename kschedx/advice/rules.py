@@ -61,6 +61,7 @@ from kschedx.advice.trials.culprit import (
     takes_back_culprit,
 )
 from kschedx.advice.trials.fix_rule import (
+    ASSUMED_CLUSTER,
     DEEP_CUT,
     DESTROYS,
     DOES_NOT_HELP,
@@ -327,11 +328,7 @@ FIX_RULES: Final = (
         stops_what_job_serves,
     ),
     FixRule("set-by-kueue", "Kueue sets that nodeSelector.", conditions.changes_kueue_selector),
-    FixRule(
-        "assumed-cluster",
-        "It changes a cluster that is only assumed.",
-        lambda candidate, problem: problem.is_cluster_assumed and candidate.needs_consent,
-    ),
+    ASSUMED_CLUSTER,
     _before_simulation(
         "priority-not-called-for",
         "It takes room from other workloads, which have as much claim to it as this pod.",

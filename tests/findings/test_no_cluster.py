@@ -6,6 +6,7 @@ import pytest
 
 from kschedx.cli.main import run
 from tests.findings.sets import budget, document, workload
+from tests.questions import ask
 
 REQUIRED = "requiredDuringSchedulingIgnoredDuringExecution"
 RECREATE = {"strategy": {"type": "Recreate"}}
@@ -285,3 +286,30 @@ def test_a_change_of_the_assumed_cluster_loses_by_a_named_rule(rules, capsys):
     screen = capsys.readouterr().out
     assert "1. Set --nodes" in screen
     assert "[assumed-cluster]" in screen
+
+
+def test_no_fix_for_a_rollout_adds_a_copy_of_an_assumed_node(rules, capsys):
+    assert rules(web(3, affinity=APART)) == ["can-never-roll"]
+
+    run(["check", "new.yaml", "--no-cluster"])
+
+    screen = capsys.readouterr().out
+    assert "set --nodes" in screen
+    assert "node like" not in screen
+
+
+@pytest.mark.parametrize("kubeconfig", ["absent", "empty"])
+@pytest.mark.parametrize(("subject", "helps"), [("new.yaml", True), ("--all", False)])
+def test_check_without_a_cluster_names_the_option(
+    kubeconfig, subject, helps, tmp_path, monkeypatch
+):
+    monkeypatch.chdir(tmp_path)
+    (tmp_path / "new.yaml").write_text(web())
+    (tmp_path / "empty").write_text("")
+    monkeypatch.setenv("KUBECONFIG", str(tmp_path / kubeconfig))
+    monkeypatch.delenv("KUBERNETES_SERVICE_HOST", raising=False)
+
+    answer = ask("check", subject)
+
+    assert answer.code == 3
+    assert ("--no-cluster" in answer.err) == helps

@@ -16,7 +16,7 @@ from kschedx.advice.pipeline import KnownFixes, advise
 from kschedx.advice.problem import Problem, UserChange
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.advice.searches.corrected import SearchWithCorrections
-from kschedx.advice.trials.fix_rule import NO_PLACE
+from kschedx.advice.trials.fix_rule import ASSUMED_CLUSTER, NO_PLACE
 from kschedx.advice.trials.places import MAX_SHOWN
 from kschedx.advice.trials.review import Review
 from kschedx.base.record import replace
@@ -47,15 +47,23 @@ class AssumedClusterSearch(SearchWithCorrections):
 
     def propose(self, review: Review) -> Iterator[Fix]:
         candidates = list(super().propose(review))
-        yield from candidates
+        for candidate in candidates:
+            # A search for a rollout has the rules judge by a problem of its own, without the mark.
+            if _changes_nodes(candidate) and not review.problem.is_cluster_assumed:
+                review.reject(candidate, ASSUMED_CLUSTER)
+            else:
+                yield candidate
         if self.lacks_node or any(map(_shows_lack_of_nodes, candidates)):
             yield Fix.of_manual_step(_SET_NODES)
 
 
+def _changes_nodes(fix: Fix) -> bool:
+    return any(edit.approver == NODE_OWNER for edit in fix.edits)
+
+
 def _shows_lack_of_nodes(fix: Fix) -> bool:
     """Return whether a fix helps by adding or changing nodes, or by evicting pods from them."""
-    changes_nodes = any(edit.approver == NODE_OWNER for edit in fix.edits)
-    return not fix.reason_to_avoid and (changes_nodes or bool(fix.trial.evicted_pods))
+    return not fix.reason_to_avoid and (_changes_nodes(fix) or bool(fix.trial.evicted_pods))
 
 
 def fixes_for_unrendered(commands: Sequence[CommandLine], known: Sequence[Fix]) -> tuple[Fix, ...]:

@@ -58,3 +58,8 @@ LESSER_RISK: Final = FixRule(
     lambda candidate, _: candidate.relation is Relation.FOR_LESSER_RISK,
     keeps_fix_in_details=True,
 )
+ASSUMED_CLUSTER: Final = FixRule(
+    "assumed-cluster",
+    "It changes a cluster that is only assumed.",
+    lambda candidate, problem: problem.is_cluster_assumed and candidate.needs_consent,
+)

@@ -205,18 +205,21 @@ def no_manifests_error(filenames: Sequence[str]) -> UsageError:
 
 
 def hint_for_check_error(
-    error: KschedxError, base: Sequence[str], filenames: Sequence[str]
+    error: KschedxError, base: Sequence[str], filenames: Sequence[str], *, audits: bool
 ) -> str | None:
     """Return a better hint for an error of `check` if an option was misunderstood; else its own.
 
     The user may have given a git revision to --base, or a file of Helm values to -f. `base` and
-    `filenames` are the values of these two options.
+    `filenames` are the values of these two options. Or the user may have no cluster, which only
+    an audit needs.
     """
     file = re.split("[:,]", error.message)[0]  # These messages begin with the file's name.
     if error.code == "no-such-file" and file in base:
         return "for a revision of git, use --base-ref"
     if error.code == "no-kind" and file in filenames:
         return "-f names a saved cluster; give the values of a chart with --values"
+    if error.code in ("no-cluster", "no-context", "no-service-account") and not audits:
+        return "; ".join(filter(None, ("--no-cluster checks the manifests alone", error.hint)))
     return error.hint
 
 

@@ -362,7 +362,7 @@ def check(
             else run.answer(rendering)
         )
     except KschedxError as error:
-        error.hint = hint_for_check_error(error, base or (), sources.filenames or ())
+        error.hint = hint_for_check_error(error, base or (), sources.filenames or (), audits=audits)
         raise
     if write_baseline is not None:
         _write_baseline(result.findings, write_baseline)
