@@ -388,6 +388,14 @@ class Terminated(Struct, frozen=True):
     message: str = ""
     finished_at: str | None = None
 
+    @property
+    def is_unobserved(self) -> bool:
+        """Whether the runtime only found the container gone, as after a restart of its node.
+
+        containerd then reports the reason "Unknown" with the made-up exit code 255.
+        """
+        return self.reason == "Unknown" and self.exit_code == 255  # noqa: PLR2004 - see above
+
 
 class ContainerState(Struct, frozen=True):
     waiting: Waiting | None = None

@@ -29,7 +29,9 @@ from tests.diagnosis.diagnoses.placed_pods import (
     with_ready,
 )
 from tests.lines import row_text
-from tests.questions import ask
+from tests.questions import ask, ask_about
+from tests.replay.simulate import clusters
+from tests.screens import flat
 from tests.storage_builders import claim
 
 WINDOWS = node(labels={"kubernetes.io/os": "windows"})
@@ -40,6 +42,15 @@ def failed(reason: str, message: str = "", **more: Any) -> Pod:
     return pod(node="n1", status={"phase": "Failed", "reason": reason, "message": message}, **more)
 
 
+def initialized_before(**container: Any) -> Pod:
+    status = {
+        "conditions": [{"type": "Initialized", "status": "True"}],
+        "initContainerStatuses": [{"name": "init", "restartCount": 1, **container}],
+    }
+    return placed("PodInitializing", status=status, spec={"initContainers": [{"name": "init"}]})
+
+
+UNOBSERVED = {"exitCode": 255, "reason": "Unknown"}
 MOUNT = event(
     "FailedMount", 'MountVolume.SetUp failed for volume "c" : configmap "app" not found', 50
 )
@@ -139,6 +150,21 @@ CASES: dict[str, tuple[tuple[Object, ...], str, str]] = {
         (initializing(YOUNG, restartCount=2, state={"waiting": {"reason": "CrashLoopBackOff"}}),),
         "init-container-unfinished",
         "init keeps failing",
+    ),
+    "init container after a restart of the node": (
+        (initialized_before(lastState={"terminated": UNOBSERVED}),),
+        "init-container-unfinished",
+        "init runs again, and has not finished",
+    ),
+    "init container that fails after a restart of the node": (
+        (initialized_before(lastState={"terminated": {"exitCode": 1}}),),
+        "init-container-unfinished",
+        "init keeps failing",
+    ),
+    "init container that has finished again": (
+        (initialized_before(ready=True),),
+        "not-started",
+        "has not created",
     ),
     "young init container": ((initializing(YOUNG),), "starting", "it is starting"),
     "finished init container": ((initializing(ready=True),), "not-started", "has not created"),
@@ -264,3 +290,20 @@ def test_attachment_is_called_stale_only_if_no_other_pod_uses_the_claim(
     fixes = explained(with_coverage(cluster, complete=complete)).fixes
 
     assert fixes.items[0].sentences[0].startswith(step)
+
+
+@pytest.mark.parametrize(("reason", "crashes"), [("Unknown", False), ("Error", True)])
+def test_a_restart_of_the_node_is_no_crash(reason: str, crashes: bool, tmp_path: Any) -> None:
+    *owners, stopped = clusters.deployment("web", "1", "a")
+    state = {"terminated": UNOBSERVED | {"reason": reason}}
+    stopped["status"] |= {
+        "conditions": [{"type": "Ready", "status": "False"}],
+        "containerStatuses": [{"name": "main", "restartCount": 3, "state": state}],
+    }
+    objects = [clusters.node("a"), *owners, stopped]
+
+    overview = flat(ask_about(tmp_path, objects, "why").out)
+    card = flat(ask_about(tmp_path, objects, "why", "deploy/web").out)
+
+    assert ("crash" in overview) == ("crash" in card) == crashes
+    assert ("as by a restart of its node" in card) != crashes

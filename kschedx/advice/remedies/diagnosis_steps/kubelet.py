@@ -364,7 +364,7 @@ def init_container_unfinished_steps(
 ) -> Iterator[ManualStep]:
     look_for = "why it fails" if diagnosis.fails else "the service or file that it waits for"
     action = f"Read the log of {diagnosis.container}"
-    log = log_command(evidence.pod, diagnosis.container)
+    log = log_command(evidence.pod, diagnosis.container, may_have_crashed=diagnosis.fails)
     yield ManualStep(
         action, confirm_command=log, look_for=look_for, makes_change=False, is_always_shown=True
     )

@@ -28,7 +28,7 @@ from kschedx.diagnosis.forecasts.outlook import STAYS, Outlook, waiting_outlook
 from kschedx.model.api.node import Node
 from kschedx.model.api.pod import Container, Pod
 from kschedx.model.api.quantity import MEMORY, scheduler_amount
-from kschedx.model.cluster.startup.start_progress import StartProgress
+from kschedx.model.cluster.startup.start_progress import StartProgress, was_initialized
 from kschedx.model.cluster.status.events import ReportedMessage, latest_event
 from kschedx.model.cluster.status.health import fault_of
 from kschedx.model.cluster.status.needs import Need, NeedKind
@@ -384,6 +384,19 @@ def _limiting_containers(pod: Pod, failing: Container | None) -> tuple[Container
     return max(phases, key=lambda phase: sum(map(_memory_limit, phase)))
 
 
+_RUNS_AGAIN_TEXT: Final = (
+    "the pod had started before. Init containers run again after a restart of its node or sandbox"
+)
+
+
+def _runs_again(pod: Pod, name: str) -> bool:
+    """Return whether the init container was restarted with its pod, and has not failed since."""
+    status = next(status for status in pod.status.init_container_statuses if status.name == name)
+    last_exit = status.state.terminated or status.last_state.terminated
+    has_failed = last_exit is not None and last_exit.exit_code != 0 and not last_exit.is_unobserved
+    return was_initialized(pod) and not has_failed
+
+
 class InitContainerUnfinished(PlacedDiagnosis):
     """The pod has a node, but one of its init containers keeps failing or does not finish."""
 
@@ -408,7 +421,9 @@ class InitContainerUnfinished(PlacedDiagnosis):
             return None
         if error is not None and error.reason != "CrashLoopBackOff":
             return None  # the container cannot be started, which `ContainerNotCreated` explains
-        fails = error is not None or progress.restarts > 0
+        fails = error is not None or (
+            progress.restarts > 0 and not _runs_again(pod, container.name)
+        )
         node = pod.spec.node_name
         # Init containers often wait for another service. Look for a broken one that may be meant.
         service = evidence.find_actor(Need(NeedKind.SERVICE, container.name, (node,)))
@@ -421,13 +436,17 @@ class InitContainerUnfinished(PlacedDiagnosis):
         elif self.sidecar:
             # A sidecar never finishes. The kubelet goes on once the sidecar counts as started.
             problem = "has not passed its startup probe"
+        elif self.restarts:
+            problem = "runs again, and has not finished"
         else:
             problem = "has not finished"
         return f"its init container {self.container} {problem}"
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
         fault = fault_of(evidence.pod, evidence.cluster) if self.restarts else None
-        if fault is not None and fault.container:
+        if self.restarts and not self.fails:
+            yield Row(Label.FOUND, _RUNS_AGAIN_TEXT)
+        elif fault is not None and fault.container:
             yield Row.of(Label.REPORTED, fault.clause(fault.container))
         else:
             yield from time_on_node_rows(progress_of(evidence))

@@ -213,14 +213,31 @@ def _container_error(
     return replace(newest, reason=from_status.reason, event_reason=newest.reason)
 
 
+def was_initialized(pod: Pod) -> bool:
+    """Return whether all init containers have once finished. That stays so if they run again."""
+    initialized = pod.condition("Initialized")
+    return initialized is not None and initialized.status == "True"
+
+
 def _running_init_container(pod: Pod) -> ContainerStatus | None:
     """Return the last init container that has started and is not ready. A finished one is ready."""
-    initialized = pod.condition("Initialized")
-    if pod.all_containers_running or (initialized is not None and initialized.status == "True"):
+    if pod.all_containers_running:
         return None
     started = [
         status for status in pod.status.init_container_statuses if status.state.waiting is None
     ]
+    if was_initialized(pod):
+        # A new sandbox runs the init containers again, while the later ones still show their
+        # earlier success. A sidecar that is not ready holds nothing up.
+        sidecars = {
+            container.name for container in pod.spec.init_containers if container.restartable
+        }
+        unfinished = (
+            status
+            for status in started
+            if status.restart_count and not (status.ready or status.name in sidecars)
+        )
+        return next(unfinished, None)
     return started[-1] if started and not started[-1].ready else None
 
 

@@ -42,6 +42,8 @@ class FaultKind(Enum):
     PENDING = auto()
     """The pod is Pending, and none of its containers shows why."""
     CRASHED_ONCE = auto()
+    INTERRUPTED = auto()
+    """A container was stopped from outside, as by a restart of its node. It has not crashed."""
     OUT_OF_MEMORY = auto()
     LOST_SANDBOX = auto()
     """The pod ran before, and gets no new sandbox."""
@@ -156,9 +158,11 @@ def _pod_fault(pod: Pod, cluster: ClusterView) -> Fault | None:
             f"has the Warning {event.describe_occurrences(cluster.calendar)}{event.quote_suffix}"
         )
         return Fault("cannot start again", detail, event.source, kind=FaultKind.LOST_SANDBOX)
-    for status in (*pod.status.init_container_statuses, *pod.status.container_statuses):
-        if fault := _container_fault(pod, status, cluster):
-            return fault
+    statuses = (*pod.status.init_container_statuses, *pod.status.container_statuses)
+    faults = filter(None, (_container_fault(pod, status, cluster) for status in statuses))
+    # An interruption ends by itself, so it must not hide the fault of another container.
+    if fault := min(faults, key=lambda fault: fault.kind is FaultKind.INTERRUPTED, default=None):
+        return fault
     if pod.terminal:
         return Fault("has failed", "has failed", Origin.of(pod, "status.phase"))
     if pod.pending:
@@ -202,11 +206,17 @@ def _container_fault(pod: Pod, status: ContainerStatus, cluster: ClusterView) ->
     if not in_crash_loop and not _has_just_crashed(pod, status, last_exit, age):
         return None
 
+    ago = f" {format_roughly(age)} ago" if age else ""
+    if last_exit is not None and last_exit.is_unobserved and not (in_crash_loop or pod.terminal):
+        detail = (
+            f"was interrupted{ago}, as by a restart of its node (exit code 255, reason Unknown)"
+        )
+        return Fault("was interrupted", detail, source, kind=FaultKind.INTERRUPTED)
+
     kind, state = _classify_crash(pod, status, in_crash_loop=in_crash_loop)
     detail = "is in CrashLoopBackOff" if in_crash_loop else state
     if status.restart_count:
         detail = f"has restarted {format_count(status.restart_count, 'time')}"
-    ago = f" {format_roughly(age)} ago" if age else ""
     if last_exit is not None and last_exit.reason == "OOMKilled":
         limit = spec.resources.limits.get(MEMORY) if spec else None
         at_limit = f" at its limit of {limit}" if limit else ""

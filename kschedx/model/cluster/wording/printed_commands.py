@@ -247,16 +247,17 @@ def delete_command(pods: Iterable[str], *options: str) -> CommandLine:
     )
 
 
-def log_command(pod: Pod, container: str = "") -> CommandLine:
+def log_command(pod: Pod, container: str = "", *, may_have_crashed: bool = True) -> CommandLine:
     """Return the command that shows a container's log, or that of its last run if it has crashed.
 
     If `container` is empty, the command is for the pod's only container, or else for all of them.
+    Without `may_have_crashed`, the container's restarts are known to have another cause.
     """
     name = container
     if not name and len(pod.spec.containers) == 1:
         name = pod.spec.containers[0].name
     statuses = (*pod.status.init_container_statuses, *pod.status.container_statuses)
-    has_crashed = any(
+    has_crashed = may_have_crashed and any(
         _has_crashed(status, is_asked_for=bool(container))
         for status in statuses
         if status.name == name
@@ -295,8 +296,29 @@ def compact_json(value: object) -> str:
     return json.dumps(value, separators=(",", ":"))
 
 
+_TO_MORE_JSON: Final = Redirection("more.json")
+
+
 def save_objects_command(resources: str, namespace: str | None = None) -> CommandLine:
     """Return the command that saves objects, such as "nodes,pods", in the file more.json."""
     scope = ("-n", namespace) if namespace else ("-A",)
     get = kubectl("get", resources, "-o", "json").with_arguments(*scope)
-    return get and CommandLine(*get.parts, Redirection("more.json"))
+    return get and CommandLine(*get.parts, _TO_MORE_JSON)
+
+
+def merged_save_command(first: str, second: str) -> CommandLine | None:
+    """Return one command that saves the objects of two, as the second would overwrite the file.
+
+    Return None unless both come from `save_objects_command`, and are for the same namespaces.
+    """
+    if not (isinstance(first, CommandLine) and isinstance(second, CommandLine)):
+        return None
+    if _TO_MORE_JSON not in first.parts or _TO_MORE_JSON not in second.parts:
+        return None
+    verb, resources, *options = first.arguments
+    _, other_resources, *other_options = second.arguments
+    if options != other_options:
+        return None
+    all_resources = dict.fromkeys((*resources.split(","), *other_resources.split(",")))
+    get = kubectl(verb, ",".join(all_resources)).with_arguments(*options)
+    return CommandLine(*get.parts, _TO_MORE_JSON)
