@@ -69,7 +69,8 @@ class PreemptionCandidate(Record):
     alternative_victims: tuple[PodView, ...] = ()
     """Pods that the real scheduler may evict instead of one of the `victims`.
 
-    Each of them is exactly as important as a victim, so the choice between the two is arbitrary.
+    Each of them is exactly as important as a victim, so their order is arbitrary. A pod is left
+    out if its requests show that it stays in every order.
     """
 
 

@@ -19,7 +19,7 @@ from typing import TYPE_CHECKING, Any
 
 from kschedx.base.record import replace
 from kschedx.base.work import Units, charge_work
-from kschedx.model.api.quantity import wrap_int64
+from kschedx.model.api.quantity import PODS, wrap_int64
 from kschedx.model.cluster.views.cluster_view import ClusterView
 from kschedx.model.cluster.views.indexes import PodsByNode
 from kschedx.model.cluster.views.node_view import NodeView
@@ -165,6 +165,17 @@ class Filters(PluginRules):
         `extra_requests` count as used in addition to the requests of the node's pods.
         """
         return _shortfalls(self._requests, node, extra_requests)
+
+    def room_left(self, node: NodeView) -> dict[str, int]:
+        """Return what the pod would leave of the node's pod slots, and of what it requests."""
+        for nominee in self.nominated_pods_by_node.get(node.name, ()):
+            node = node.with_pod(nominee)
+        slots = node.allocatable.get(PODS, 0) - len(node.pods) - 1
+        return {PODS: slots} | {
+            name: node.allocatable[name] - node.requested.get(name, 0) - amount
+            for name, amount in self._requests
+            if node.allocatable.get(name, 0) > 0
+        }
 
     def key(self) -> Hashable:
         """Return a key that is equal for filters that give the same results.

@@ -39,6 +39,7 @@ from kschedx.replay.engine.causes.cause import UNSCHEDULABLE, FilterFailed, Filt
 from kschedx.replay.engine.traces import NodeTrace
 from kschedx.replay.schedulers.kube.filtering import Filters
 from kschedx.replay.schedulers.kube.profile import DYNAMIC_RESOURCES, PREEMPTION, Profile
+from kschedx.replay.schedulers.kube.tied_victims import lacks_room, possible_victims
 from kschedx.replay.schedulers.kube.wording import fit_error, scheduler_messages
 from kschedx.replay.schedulers.shared.plugin_rules import States
 
@@ -203,8 +204,8 @@ def dry_run(
     if not victims:  # the pod fits beside all of them, and a node without victims is no candidate
         return NodeTrace(node.name)
 
-    if violated:  # otherwise the victims are already in this order
-        victims = by_importance(victims, filters.profile.release)
+    # Without a violated budget, the victims are already in this order.
+    victims = by_importance(victims, filters.profile.release) if violated else victims
     broken = {victim.key: violated[victim.key] for victim in victims if victim.key in violated}
     candidate = PreemptionCandidate(node.name, tuple(victims), len(broken), tuple(spared), broken)
     # Before 1.38, the real scheduler may evict an equally important pod in place of a victim.
@@ -214,15 +215,71 @@ def dry_run(
         # But a pod that conflicts on its own, as for a host port, is a victim in any order.
         certain_keys = {
             victim.key
-            for victim in victims_by_filter
+            for victim in victims
+            if victim in victims_by_filter or _may_conflict(filters.pod, victim)
             if _conflicts(filters, emptied_states, emptied_node, victim)
         }
         replaceable = (victim for victim in victims if victim.key not in certain_keys)
-        candidate = replace(candidate, alternative_victims=_pods_as_important_as(replaceable, tied))
+        tied = _pods_as_important_as(replaceable, tied)
+        contenders = [pod for pod in ordered if pod.key not in certain_keys]
+        if tied and _only_room_decides(filters, current_node, contenders, spared):
+            tiers = _tiers(contenders, violated, budgets)
+            tied = _only_at_risk(tied, tiers, filters.room_left(emptied_node))
+        candidate = replace(candidate, alternative_victims=tied)
     if outcome is FilterResult.NOT_CHECKED:
         final_trace = filters.trace_with_states(states, current_node, every=True)
         candidate = replace(candidate, unchecked_rules=unchecked_rules(final_trace))
     return with_rank(candidate, CRITERIA)
+
+
+def _only_at_risk(
+    tied: Sequence[PodView],
+    tiers: Sequence[Sequence[PodView]] | None,
+    room: Mapping[str, int],
+) -> tuple[PodView, ...]:
+    """Return those of `tied` that find no room in some order; all if the tiers are not known."""
+    if tiers is None:
+        return tuple(tied)
+    at_risk = possible_victims(tiers, {pod.key for pod in tied}, room)
+    return tuple(pod for pod in tied if pod.key in at_risk)
+
+
+def _only_room_decides(
+    filters: Filters, node: NodeView, pods: Iterable[PodView], spared: Iterable[PodView]
+) -> bool:
+    """Return whether requests explain why only `spared` of `pods` have stayed on `node`."""
+    constraints = filters.pod.pod.spec.topology_spread_constraints
+    if any(constraint.when_unsatisfiable == "DoNotSchedule" for constraint in constraints):
+        return False  # in another order, the rule may count too many pods
+    room = filters.room_left(node)
+    spared_keys = {pod.key for pod in spared}
+    return all(pod.key in spared_keys or lacks_room(pod, room) for pod in pods)
+
+
+def _tiers(
+    pods: Sequence[PodView], violated: Mapping[str, object], budgets: DryRunBudgets
+) -> list[list[PodView]] | None:
+    """Return the groups of tied pods, in the order in which a dry run puts them back.
+
+    `violated` has the keys of the pods that a budget protects. The result is None if that depends
+    on the order of tied pods too, as the first of them use up the allowed disruptions.
+    """
+    tiers: dict[tuple[bool, tuple[int, float]], list[PodView]] = {}
+    for pod in pods:
+        tiers.setdefault((pod.key not in violated, _importance(pod)), []).append(pod)
+    for is_unprotected, importance in tiers:
+        if is_unprotected and (False, importance) in tiers:
+            # A pod that violates a budget even as the only victim does so in any order.
+            protected = tiers[False, importance]
+            if not all(budgets.violations([pod]) for pod in protected):
+                return None
+    return [tiers[rank] for rank in sorted(tiers)]
+
+
+def _may_conflict(first: PodView, second: PodView) -> bool:
+    """Return whether one pod has anti-affinity or both have host ports, which is cheap to tell."""
+    repels = first.has_required_anti_affinity or second.has_required_anti_affinity
+    return repels or bool(first.host_ports and second.host_ports)
 
 
 def _conflicts(filters: Filters, states: States, node: NodeView, other: PodView) -> bool:

@@ -1,8 +1,13 @@
 """Which pods would be evicted, and what is open about it."""
 
+from collections.abc import Iterable, Sequence
+from itertools import permutations
+
+import pytest
+
 from kschedx.model.api.release import Release, parse_release
 from kschedx.model.cluster.views.pod_view import PodView
-from kschedx.replay.engine.attempt import Preemption
+from kschedx.replay.engine.attempt import Preemption, PreemptionCandidate
 from kschedx.replay.schedulers.kube.configuration import API_VERSION, KIND, parse_configuration
 from kschedx.replay.schedulers.kube.cycle import KubeScheduler
 from tests.builders import cluster, node, pod, pod_view
@@ -70,3 +75,44 @@ def test_no_node_is_nominated_if_an_unchecked_rule_may_reject_the_pod() -> None:
     assert preemption.unknown_reason == (
         "whether pods are evicted depends on Coscheduling, not checked here"
     )
+
+
+def outcome_of(sizes: Sequence[tuple[int, int]], cpu: int, slots: int) -> PreemptionCandidate:
+    """Preempt on a node with 2 cpu, whose pods have these (millicores, priority) in this order."""
+    running = [
+        pod(
+            f"p{place}-{size}",
+            requests={"cpu": f"{size}m"},
+            priority=priority,
+            node="n1",
+            started=START,
+        )
+        for place, (size, priority) in enumerate(sizes)
+    ]
+    view = cluster(node("n1", allocatable={"cpu": "2", "pods": str(slots)}), *running)
+    waiting = pod_view(requests={"cpu": f"{cpu}m"}, priority=9)
+    preemption = KubeScheduler(parse_release("1.37")).attempt(waiting, view).preemption
+    return preemption.candidates["n1"]
+
+
+def sizes_of(pods: Iterable[PodView]) -> set[int]:
+    return {each.requests["cpu"] for each in pods}
+
+
+@pytest.mark.parametrize(
+    ("sizes", "cpu", "slots", "at_risk"),
+    [
+        ([(100, 0), (800, 0), (900, 0)], 350, 9, {800, 900}),
+        ([(100, 0), (110, 0), (1590, 0)], 350, 9, {100, 110, 1590}),
+        ([(160, 0), (740, 0), (900, 0)], 350, 9, {160, 740, 900}),
+        ([(100, 0), (800, 0), (900, 0)], 350, 2, {100, 800, 900}),
+        ([(900, 1), (100, 0), (300, 0), (500, 0)], 350, 9, {300, 500}),
+    ],
+    ids=["too small", "enough only together", "large enough", "no slot", "beside a higher pod"],
+)
+def test_tied_pods_are_named_just_if_some_order_evicts_them(sizes, cpu, slots, at_risk) -> None:
+    outcomes = [outcome_of(order, cpu, slots) for order in permutations(sizes)]
+
+    assert sizes_of(victim for each in outcomes for victim in each.victims) == at_risk
+    for each in outcomes:
+        assert sizes_of((*each.victims, *each.alternative_victims)) == at_risk
