@@ -57,6 +57,20 @@ def test_list_of_rollouts_begins_with_the_worst_verdict(tmp_path):
     assert "kubectl get pv,pvc,sc" in text
 
 
+def test_list_of_rollouts_saves_all_missing_kinds_with_one_command(tmp_path):
+    items = [
+        *NODES,
+        *claiming("db", "n1"),
+        *deployment("web", "100m", "n1", "n2", workload_spec=RECREATE),
+    ]
+
+    text = ask_without_complete(tmp_path, items, "simulate-upgrade", "--all", "--details").out
+
+    (command,) = (line for line in text.splitlines() if "> more.json" in line)
+    assert "pvc" in command
+    assert "quota" in command
+
+
 def test_list_of_rollouts_has_the_verdict_and_reason_of_the_single_question(tmp_path):
     items = [*deployment("a", "100m", "n1", workload_spec=RECREATE), *deployment("b", "100m", "n1")]
     source = "-f", plain_dump(tmp_path, items), "-o", "json"

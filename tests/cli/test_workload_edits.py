@@ -103,6 +103,7 @@ def test_list_counts_possible_deadlocks_apart_from_certain_ones():
     text = flat(ask("simulate-upgrade", "--all", "-n", "data", "-f", "example:pools").out)
 
     assert text.startswith("Stuck: both rollouts may get stuck.")
+    assert text.count("may get stuck StatefulSet") == 2
     assert "data/kafka: not as things are, but a new pod of" in text
 
 

@@ -44,6 +44,7 @@ from kschedx.changes.verdicts.same_risk import (
     same_risk_clause,
     shared_clause,
 )
+from kschedx.model.cluster.wording.printed_commands import merged_save_command
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.cluster.workloads.ownership import Owner
 from kschedx.replay.apiserver.evidence import WriteEvidence
@@ -294,7 +295,7 @@ class Assessment(Record):
         This is for an answer that lists many changes, and has no room for the doubts' other rows.
         """
         rows = (row for doubt in self.doubts for row in doubt.rows if row.label is Label.CHECK)
-        distinct_rows = dict.fromkeys(rows)
+        distinct_rows = _with_one_save_command(dict.fromkeys(rows))
         return [
             replace(row, is_detail=position >= _MAX_ROWS)
             for position, row in enumerate(distinct_rows)
@@ -427,6 +428,20 @@ class Assessment(Record):
         if any(risk.effect.has_ready_pod_drop for risk in in_table if risk.effect):
             return False
         return len(grouped_risks(self.risks[1:])) <= _MAX_ROWS  # the Harm rows can name them all
+
+
+def _with_one_save_command(rows: Iterable[Row]) -> list[Row]:
+    """Return the rows, with those that save missing objects in the same file merged into one."""
+    merged: list[Row] = []
+    for row in rows:
+        for position, earlier in enumerate(merged):
+            are_commands = len(earlier.lines) == len(row.lines) == 1
+            if are_commands and (command := merged_save_command(earlier.lines[0], row.lines[0])):
+                merged[position] = replace(earlier, lines=(command,))
+                break
+        else:
+            merged.append(row)
+    return merged
 
 
 def _rank_of_doubt(doubt: Doubt) -> tuple[bool, bool]:

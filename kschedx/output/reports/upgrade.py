@@ -226,6 +226,11 @@ class RolloutSummary(Record):
     """Whether the verdict would be OK if everything that was not checked is harmless."""
 
     @property
+    def only_may_get_stuck(self) -> bool:
+        """Whether the verdict is Stuck, although the rollout may also complete."""
+        return self.outcome is ChangeOutcome.AT_RISK and self.assessment.verdict is Verdict.STUCK
+
+    @property
     def is_uneventful(self) -> bool:
         """Whether the rollout completes, and nothing more is to be said."""
         return self.outcome is ChangeOutcome.COMPLETES and not (self.cause or self.rows)
@@ -301,10 +306,7 @@ class RolloutList(Report, kw_only=True):
         if self.together:
             return self.assessment.verdict_text(f"all {len(verdicts)} rollouts would complete")
         verdicts += (Verdict.NOT_CHECKED for _ in self.not_checked)
-        may_be_stuck = sum(
-            rollout.outcome is ChangeOutcome.AT_RISK and rollout.assessment.verdict is Verdict.STUCK
-            for rollout in self.rollouts
-        )
+        may_be_stuck = sum(rollout.only_may_get_stuck for rollout in self.rollouts)
         counts = describe_verdict_counts(verdicts, "rollout", may_be_stuck)
         return f"{self.assessment.verdict.headline_word}: {counts}."
 

@@ -233,7 +233,9 @@ def _entry_key(rollout: RolloutSummary, report: RolloutList) -> str:
     Rollouts that change together all have the same verdict, so they show their outcomes instead,
     such as "deadlock".
     """
-    return RolloutOutcome.of(rollout.outcome) if report.together else rollout.assessment.verdict
+    if report.together:
+        return RolloutOutcome.of(rollout.outcome)
+    return "may get stuck" if rollout.only_may_get_stuck else rollout.assessment.verdict
 
 
 def _entry(rollout: RolloutSummary, key: str, *, is_detail: bool) -> CardEntry:
