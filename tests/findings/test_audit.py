@@ -337,3 +337,14 @@ def test_an_idle_workload_is_tested_if_an_autoscaler_may_start_it(tmp_path):
     answer = audit(cluster_file(tmp_path, [idle, scaler, running_one]), "-o", "json")
 
     assert found_in(answer) == {("cannot-scale-up", "Deployment sound/off")}
+
+
+@pytest.mark.parametrize(("name", "is_named"), [("web", True), ("mail", False)])
+def test_a_missing_service_is_said_to_be_in_another_namespace(tmp_path, name, is_named):
+    _, ingress = faults.routed("route", 80)
+    service, _ = faults.routed("max-nodes", 80, name)
+
+    screen = " ".join(audit(cluster_file(tmp_path, [ingress, service]), "-n", "route").out.split())
+
+    assert "which does not exist" in screen
+    assert ("a Service of that name is in namespace max-nodes" in screen) == is_named

@@ -349,7 +349,11 @@ class Routes(NamedTuple):
             is_slip = any(other.name == meant for other in replaced)
             if not (is_slip or change.after.has_all(Service, name.namespace)):
                 return None
-            cause = f"the most similar Service is {meant}" if meant else ""
+            cause = (
+                f"the most similar Service is {meant}"
+                if meant
+                else _describe_namesakes(name, change)
+            )
         paths = (backend.name_path for backend in _backends(route) if backend.service == name)
         values = tuple(_value_at(route, (*path[:-1], field), meant) for path in paths)
         return BrokenLink(
@@ -372,6 +376,15 @@ class Routes(NamedTuple):
 
 INGRESSES: Final = Routes((Ingress,))
 GATEWAY_ROUTES: Final = Routes((HTTPRoute, GRPCRoute))
+
+
+def _describe_namesakes(name: ObjectName, change: LinkedChange) -> str:
+    """Return a clause on the other namespaces that have a Service of this name; "" without any."""
+    namespaces = [each.namespace for each in change.after.all(Service) if each.name == name.name]
+    if not namespaces:
+        return ""
+    noun = inflect(len(namespaces), "namespace", "namespaces")
+    return f"a Service of that name is in {noun} {join_few_names(sorted(namespaces))}"
 
 
 def _has_known_ports(service: Service) -> bool:
