@@ -21,6 +21,7 @@ from kschedx.advice.edits.deletions import DeletePods
 from kschedx.advice.edits.drains import AddDrainOptions
 from kschedx.advice.edits.edit import Edit, Edits, PodEdit, are_supported
 from kschedx.advice.edits.manual import ManualStep
+from kschedx.advice.edits.moves import HoldPods
 from kschedx.advice.edits.nodes import NodeEdit
 from kschedx.advice.edits.resources import LowerRequest
 from kschedx.advice.edits.workloads import NEXT_ROLLOUT_NOTE, ReduceReplicas
@@ -161,10 +162,19 @@ class ChangeSolver(Solver[ProposedEdits]):
             ):
                 continue
             # A simulation is costly, so skip a fix for which the answer has no place left.
-            if goal.drain or would_be_shown(goal.remedy_kind_of(proposed), goal.working_fixes):
+            if goal.drain or self._has_place(proposed):
                 yield proposed
             else:
                 self.review.reject(Fix(proposed.edits), NO_PLACE)
+
+    def _has_place(self, proposed: ProposedEdits) -> bool:
+        """Return whether the proposal could get a place on the card, beside the fixes so far."""
+        known = self.goal.working_fixes
+        if isinstance(proposed.edits[0], HoldPods):
+            # It removes the cause at no cost, but its kind comes late. So it must not lose its
+            # place to fixes that a rule keeps off the card.
+            known = list(filter(self.review.would_show, known))
+        return would_be_shown(self.goal.remedy_kind_of(proposed), known)
 
     def _edits_of(self, proposal: Proposal) -> ProposedEdits | None:
         """Return what to simulate for a proposal; None if it is a manual step, or does harm."""
