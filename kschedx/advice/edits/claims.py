@@ -49,6 +49,7 @@ from kschedx.model.cluster.storage.claims import (
     volume_of,
     with_storage_class,
 )
+from kschedx.model.cluster.storage.sibling_claims import SiblingValues, sibling_values
 from kschedx.model.cluster.storage.storage_classes import (
     classes_by_use,
     disabled_default_class,
@@ -381,6 +382,8 @@ class ProvideClaim(KeyedEdit):
     """Whether `former_class` is missing, or is an empty name that only turns the default off."""
     rank: int = 0
     """The number of classes that the cluster uses more than this one."""
+    siblings: SiblingValues = SiblingValues()
+    """The values for a claim that does not exist, as far as the pod's other claims show them."""
 
     @property
     def corrects_misspelling(self) -> bool:
@@ -441,19 +444,33 @@ class ProvideClaim(KeyedEdit):
         yield from super().rows(scope)
         if not self.volume:
             yield from provisioning_rows(self.storage_class, scope.cluster)
-        if self.former_class is None:
+        if self.siblings.note:
+            yield Row(Label.NOTE, self.siblings.note)
+        if self.former_class is None and not self.siblings.size:
             yield Row(Label.NOTE, "replace SIZE with what the app needs, such as 10Gi")
 
     def can_be_made_in(self, cluster: ClusterView) -> bool:
         exists = self.claim in cluster.snapshot.all(PersistentVolumeClaim)
         return exists == (self.former_class is not None)
 
+    def like_other_claims_of(self, pod: Pod, cluster: ClusterView) -> Self:
+        """Return the edit with the values of the pod's other claims, if it creates a claim."""
+        if self.former_class is not None:
+            return self
+        siblings = sibling_values(pod, cluster.snapshot, self.storage_class)
+        # The class is the edit's own choice, and not a value that it copies.
+        return replace(self, siblings=replace(siblings, storage_class=""))
+
+    @property
+    def _access_modes(self) -> tuple[str, ...]:
+        return self.siblings.access_modes or ("ReadWriteOnce",)
+
     def _creation_command(self) -> CommandLine:
         namespace, _, name = self.claim.partition("/")
         spec = {
             "storageClassName": self.storage_class,
-            "accessModes": ["ReadWriteOnce"],
-            "resources": {"requests": {"storage": "SIZE"}},
+            "accessModes": list(self._access_modes),
+            "resources": {"requests": {"storage": self.siblings.size or "SIZE"}},
         }
         metadata = {"name": name, "namespace": namespace}
         head = {"apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": metadata}
@@ -461,9 +478,11 @@ class ProvideClaim(KeyedEdit):
 
     def _assumed_claim(self) -> PersistentVolumeClaim:
         namespace, _, name = self.claim.partition("/")
+        size = self.siblings.size
+        resources = ClaimResources({"storage": size} if size else _DEFAULT_REQUEST)
         return PersistentVolumeClaim(
             metadata=ObjectMeta(name=name, namespace=namespace),
-            spec=PersistentVolumeClaimSpec(("ReadWriteOnce",), ClaimResources(_DEFAULT_REQUEST)),
+            spec=PersistentVolumeClaimSpec(self._access_modes, resources),
             status=PersistentVolumeClaimStatus("Pending"),
         )
 

@@ -92,6 +92,7 @@ def _provide_missing_claims(attempt: Attempt, cluster: ClusterView) -> Iterator[
         similar_classes = closest_names(missing_class, late_binding_classes, 1)
         for name in similar_classes or late_binding_classes[:_MAX_CLASSES]:
             edit = ProvideClaim.of(cause.claim, name, cluster)
+            edit = edit.like_other_claims_of(attempt.pod.pod, cluster)
             yield (where_claim_is_defined(edit, attempt.pod.pod),)
 
 

@@ -23,6 +23,7 @@ from kschedx.advice.remedies.diagnosis_steps.common_steps import (
 from kschedx.advice.remedies.diagnosis_steps.own_spec import spec_diff
 from kschedx.advice.remedies.diagnosis_steps.proposer import Proposer
 from kschedx.advice.remedies.diagnosis_steps.storage.claims import ClaimProposer, empty_claim_step
+from kschedx.advice.remedies.diagnosis_steps.storage.stale_jobs import stale_job_steps
 from kschedx.advice.remedies.diagnosis_steps.storage.unbound import (
     ClassProposer,
     create_volume_step,
@@ -44,6 +45,7 @@ from kschedx.diagnosis.forecasts.outlook import controller_need
 from kschedx.model.api.pod import Pod
 from kschedx.model.cluster.scheduling.placement import HOSTNAME
 from kschedx.model.cluster.storage.claims import volume_of
+from kschedx.model.cluster.storage.sibling_claims import sibling_values
 from kschedx.model.cluster.wording.command_line import (
     NO_COMMAND,
     join_commands,
@@ -73,6 +75,8 @@ class ClaimMissingProposer(ClassProposer):
         namespace = evidence.pod.namespace
         # Unless it is overdue, kube-controller-manager may be about to create the claim.
         proviso = "" if controller_need(evidence).is_overdue else ", if this lasts"
+        if not diagnosis.creator:
+            yield from stale_job_steps(diagnosis.claim_name, evidence)
         if quota := diagnosis.quota:  # the name of a ResourceQuota that has no room for the claim
             refusals = missing_claim_refusals(diagnosis.claim, evidence)
             # A later refusal counts the pod's earlier claims too, and so replaces an earlier one.
@@ -114,17 +118,28 @@ class ClaimMissingProposer(ClassProposer):
             yield replace(step, action=f"{step.action}{proviso}")
         elif not self.can_simulate_class_change(evidence.snapshot):
             # If it could be simulated, a tested fix would create the claim.
-            action = f"Create the claim {diagnosis.claim_name} in namespace {namespace}"
-            result = "the pod can be scheduled once the claim has a volume"
-            spec = {"accessModes": ["ACCESS_MODE"], "resources": {"requests": {"storage": "SIZE"}}}
-            diff = new_object_diff("PersistentVolumeClaim", diagnosis.claim_name, spec)
-            yield ManualStep(
-                action, expected_result=result, remedy=RemedyKind.CREATE_MISSING, diff=diff
-            ).with_check(
-                checks.get(
-                    "pvc", checks.ALL_NAMESPACES_FLAG, look_for="that claim in another namespace"
-                )
+            yield self._creation_step(evidence)
+
+    def _creation_step(self, evidence: Evidence) -> ManualStep:
+        name = self.diagnosis.claim_name
+        siblings = sibling_values(evidence.pod, evidence.snapshot)
+        spec: dict[str, object] = {
+            "accessModes": list(siblings.access_modes) or ["ACCESS_MODE"],
+            "resources": {"requests": {"storage": siblings.size or "SIZE"}},
+        }
+        if siblings.storage_class:
+            spec["storageClassName"] = siblings.storage_class
+        return ManualStep(
+            f"Create the claim {name} in namespace {evidence.pod.namespace}",
+            (Row(Label.NOTE, siblings.note),) if siblings.note else (),
+            expected_result="the pod can be scheduled once the claim has a volume",
+            remedy=RemedyKind.CREATE_MISSING,
+            diff=new_object_diff("PersistentVolumeClaim", name, spec),
+        ).with_check(
+            checks.get(
+                "pvc", checks.ALL_NAMESPACES_FLAG, look_for="that claim in another namespace"
             )
+        )
 
     def edits(self, evidence: Evidence) -> Iterator[Edits]:
         # Skip `ClassProposer.edits`, which labels a volume to match an existing claim.
