@@ -168,6 +168,12 @@ def _report_with_full_answer(
             full_answer = answer_for(target, notes_of_answer)
         except KschedxError:  # the snapshot may lack the workload
             continue
+        if len(row.owners) > 1:
+            from kschedx.answers.overview.joint_fixes import with_fixes_for_row  # rarely needed
+
+            full_answer = with_fixes_for_row(
+                full_answer, row, replays, lambda pod_key: answer_for(pod_key, ())
+            )
         row_with_fix = replace(row, target=target, fix=full_answer.first_fix)
         parts_with_fixes = _with_fixes_of(full_answer, parts)
         return why_report(parts_with_fixes, (row_with_fix,), notes, effects, full_answer)
