@@ -156,6 +156,7 @@ def passes_shortage_on(candidate: Fix, problem: Problem) -> bool:
     """Return whether the fix costs other workloads pods, or leaves the culprit without any.
 
     Jobs do not count. A pod without a controller does, unless the user has asked about the fix.
+    The culprit counts like any workload if `preempt` would create a class only to outrank it.
     """
     effects = candidate.trial.effects
     spared = {effect.workload for effect in effects if _runs_to_completion(effect)}
@@ -164,7 +165,16 @@ def passes_shortage_on(candidate: Fix, problem: Problem) -> bool:
         spared.update(effect.workload for effect in bare_pods)
     elif any(effect.is_bystander and effect.ends_with_no_ready_pod for effect in bare_pods):
         return True
-    losses = candidate.count_losses(spared | blamed_workloads(problem))
+    edit = candidate.edits[0]
+    # Somebody has ranked those pods above this one, so their workload has not taken too much.
+    is_outbid = (
+        edit == problem.asked_priority
+        and isinstance(edit, RaisePriority)
+        and outbids(edit, blamed_pods(problem))
+    )
+    if not is_outbid:
+        spared |= blamed_workloads(problem)
+    losses = candidate.count_losses(spared)
     own_losses = candidate.trial.price.own_losses
     has_other_losses = losses.short_workload_count > own_losses.short_workload_count
     return has_other_losses or bool(workloads_left_short(effects, problem))
