@@ -94,6 +94,8 @@ class Fix(Record):
     """Whether the fix repairs the proved cause, even if no simulation can show that."""
     keeps_change_intent: bool = False
     """Whether the fix lets a faulty change do what its author meant, instead of undoing it."""
+    lifts_blamed_policy: bool = False
+    """Whether the fix allows the evictions whose ban the answer gives as the reason for waiting."""
 
     # Its place in the answer.
     reason_to_avoid: str = ""

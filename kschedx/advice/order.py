@@ -14,10 +14,12 @@ for other commands.
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 
+from kschedx.advice.edits.added_nodes import AddNode
 from kschedx.advice.edits.corrections import CorrectValue
 from kschedx.advice.edits.edit import Edit, PodEdit
 from kschedx.advice.edits.nodes import LabelNodes, NodeEdit
 from kschedx.advice.edits.other_request import LowerOtherRequest
+from kschedx.advice.edits.placement import DropNodeSelector
 from kschedx.advice.edits.priority import RaisePriority
 from kschedx.advice.edits.resources import LowerRequest
 from kschedx.advice.edits.rollback import CorrectChange
@@ -34,6 +36,8 @@ from kschedx.advice.trials.culprit import (
     takes_back_culprit,
 )
 from kschedx.model.api.pod import Pod
+from kschedx.model.cluster.nodes.node_kinds import has_node_pools
+from kschedx.model.ecosystem.node_kinds import ARCH_LABELS
 from kschedx.replay.simulate.effect import BARE_POD
 
 _NEVER_PASSED: Final = (
@@ -72,7 +76,12 @@ def _prefers_undoing_template(fix: Fix, other: Fix, problem: Problem) -> bool:
     disturbs_other_pods = other.remedy_kind.side is Side.NEIGHBOURS or bool(
         other.trial.evicted_pods
     )
-    return disturbs_other_pods or changes_nodes or other.remedy_kind in _BUYS_MACHINES
+    # A higher quota may have new nodes as its second step, which its kind does not show.
+    undoes_typo = all(isinstance(edit, LowerRequest) and edit.undoes_typo for edit in fix.edits)
+    buys_machines = other.remedy_kind in _BUYS_MACHINES or (
+        undoes_typo and AddNode.code in other.codes
+    )
+    return disturbs_other_pods or changes_nodes or buys_machines
 
 
 def _touches_only_changed_fields(edit: Edit, problem: Problem) -> bool:
@@ -133,12 +142,23 @@ def _prefers_keeping_workload_intact(fix: Fix, other: Fix, problem: Problem) -> 
     return is_victim and _takes_from_workload(other) and not _takes_from_workload(fix)
 
 
+def _prefers_own_architecture(fix: Fix, other: Fix, problem: Problem) -> bool:
+    """Without node pools, dropping a selector for an architecture comes before a new machine."""
+    drops_architecture = all(
+        isinstance(edit, DropNodeSelector) and edit.key in ARCH_LABELS for edit in fix.edits
+    )
+    if not (drops_architecture and other.remedy_kind in _BUYS_MACHINES and problem.cluster):
+        return False
+    return not (fix.count_losses().short_workload_count or has_node_pools(problem.cluster))
+
+
 PREFERENCES: Final = (
     _prefers_undoing_template,
     _prefers_higher_priority,
     _prefers_giving_room_back,
     _prefers_strategy,
     _prefers_keeping_workload_intact,
+    _prefers_own_architecture,
 )
 """The preferences among fixes. If two of them disagree, the earlier one wins.
 
@@ -202,8 +222,10 @@ def _rank_by_user_intent(candidate: Fix, problem: Problem) -> int:
     """Return 2 for a fix that the user asked for or meant, 1 for a correction, and otherwise 0.
 
     The user of the `preempt` command asks for a priority, but not for one that only moves the
-    outage to other workloads.
+    outage to other workloads. If a queue's policy forbids the evictions, they ask for that policy.
     """
+    if problem.asks_for_evictions and candidate.lifts_blamed_policy and candidate.solves_problem:
+        return 2
     is_meant = candidate.keeps_change_intent and not (
         candidate.trial.price.drawbacks or candidate.trial.evicted_pods
     )

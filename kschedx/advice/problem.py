@@ -66,7 +66,7 @@ class Problem(Record, kw_only=True):
     asked_priority: RaisePriority | None = None
     """The priority that `kschedx preempt` has found, or was asked about."""
     asks_for_evictions: bool = False
-    """Whether `kschedx preempt` asks about a gang, and so wants the fixes that evict."""
+    """Whether `kschedx preempt` asks about a gang or a queue, and so wants the fixes that evict."""
 
     # Why it happens.
     investigation: Investigation | None = None

@@ -248,6 +248,8 @@ def _is_last_resort(candidate: Fix, problem: Problem, others: Sequence[Fix]) -> 
         return False
     if problem.asks_for_evictions and candidate.remedy_kind is RemedyKind.PRIORITY:
         return False
+    if candidate.lifts_blamed_policy and candidate.solves_problem:
+        return False
     if restores_intent(candidate, problem) or candidate.edits == (problem.asked_priority,):
         return False
     if _is_mildest_raised_limit(candidate, problem, others):

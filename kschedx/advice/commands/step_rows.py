@@ -38,6 +38,7 @@ _WHAT_TO_RECREATE: Final = {
     "ResourceClaimTemplate": "the claim template and the pod",
 }
 """What the user must recreate to change an immutable field of each kind, if that loses nothing."""
+_MANAGED_BY: Final = "app.kubernetes.io/managed-by"
 _JOB_KINDS: Final = ("Job", "Job.batch.volcano.sh", "CronJob")
 
 
@@ -65,9 +66,19 @@ def step_consequence_rows(
         level = unchecked_security_level(scope.pod, scope.cluster.snapshot)
         if level:
             yield Row(Label.UNSURE, f"whether the new pod passes Pod Security level {level}")
+        yield from _maker_rows(scope.pod)
     deletes_pod = any(at_source.step.code == RecreatePods.code for at_source in steps_at_source)
     if any(at_source.may_keep_pod for at_source in steps_at_source) and not deletes_pod:
         yield Row(Label.NOTE, "afterwards, delete the pod if its operator does not replace it")
+
+
+def _maker_rows(pod: Pod) -> Iterator[Row]:
+    """Yield a row on the program that has made a pod without a controller, if a label names it."""
+    maker = pod.labels.get(_MANAGED_BY, "")
+    # Helm's label is on all that a chart has, and a release gets a row of its own.
+    if maker and maker.lower() != "helm" and pod.metadata.controller is None:
+        text = f"make the change in {maker} too, for its next pods (from the label {_MANAGED_BY})"
+        yield Row(Label.NOTE, text)
 
 
 def _recreates_pod(step: Step) -> bool:

@@ -41,7 +41,7 @@ from kschedx.model.cluster.nodes.new_nodes import (
     resources_of_devices,
     with_network_fault,
 )
-from kschedx.model.cluster.nodes.node_kinds import is_local
+from kschedx.model.cluster.nodes.node_kinds import has_node_pools, is_local
 from kschedx.model.cluster.nodes.pools import machine_size, machine_type
 from kschedx.model.cluster.scheduling.placement import ZONE, is_zone_label
 from kschedx.model.cluster.storage.claims import (
@@ -55,6 +55,7 @@ from kschedx.model.cluster.wording.names import topology_word
 from kschedx.model.ecosystem.karpenter import INSTANCE_TYPE
 from kschedx.model.ecosystem.node_groups import GROUP_LABELS, KARPENTER, POOL_KEY
 from kschedx.model.ecosystem.node_kinds import (
+    ARCH_LABELS,
     MACHINE_LABELS,
     OS_LABELS,
     POOL_LABELS,
@@ -406,6 +407,9 @@ class AddNode(Edit):
         pool_size = f" of {self.count} nodes" if self.count > 1 else ""
         noun = "worker node" if self.as_worker else "node"
         nodes = inflect(self.count, f"a {noun}", f"{self.count} {noun}s")
+        changes_only_arch = all(key in (*ARCH_LABELS, ZONE) for key, _ in self.changed_labels)
+        if pool_phrase and changes_only_arch and not has_node_pools(scope.cluster):
+            return f"add {nodes}{zone_clause}{with_needs}"
         if pool_phrase:
             return f"add a {pool_phrase}{pool_size}{zone_clause}{with_needs}"
         if is_resized and not self.drops_taints:

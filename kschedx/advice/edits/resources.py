@@ -57,6 +57,10 @@ def kind_of_cut(resource: str, share: float) -> RemedyKind:
     return RemedyKind.REQUEST_BIT_LOWER if is_slight else RemedyKind.REQUEST_MUCH_LOWER
 
 
+_FACTOR_OF_MISTAKE: Final = 10
+"""A request that has grown this many times is taken for a typo, of which no part is wanted."""
+
+
 @lru_cache(maxsize=64)
 def lower_request_amounts(resource: str, before: int) -> tuple[int, ...]:
     """Return the amounts that a fix may propose instead of the request `before`, highest first.
@@ -147,6 +151,11 @@ class LowerRequest(LowerAmount, PodEdit):
     """The request before the workload's change raised it; 0 if that is not known."""
     had_same_limit: bool = False
     """Whether the container had the same limit before that change, so that the limit can stay."""
+
+    @property
+    def undoes_typo(self) -> bool:
+        """Whether the edit goes back to a known amount, from one too high to be meant."""
+        return bool(self.precedent_clause) and self.before >= _FACTOR_OF_MISTAKE * self.after
 
     @property
     def keeps_part_of_increase(self) -> bool:

@@ -189,7 +189,11 @@ def _propose(search: RemedySearch) -> Iterator[Proposal]:
         # If the edits undo the whole change, the user can as well roll it back, or not make it.
         # `is_predicted` means that the change is only planned.
         can_drop_change = search.problem.is_predicted or isinstance(workload, Rollable)
-        if not (can_drop_change and template == _normalize(earlier)):
+        # A typo in a planned change is the exception: its author has to see the earlier amount.
+        is_typo = search.problem.is_predicted and all(
+            isinstance(edit, LowerRequest) and edit.undoes_typo for edit in edits
+        )
+        if is_typo or not (can_drop_change and template == _normalize(earlier)):
             yield ProposedEdits(edits, has_final_amounts=True)
         # By now the caller has simulated the proposal. If it worked, it is among the fixes.
         if any(fix.solves_problem and fix.edits == edits for fix in search.fixes):

@@ -7,6 +7,8 @@ leaves, and keeps the fixes that suit that change.
 from collections.abc import Iterator
 
 from kschedx.advice.fix import Fix
+from kschedx.advice.remedies.lower_request import is_earlier_request_too_low
+from kschedx.advice.remedies.put_back import cuts_back_to
 from kschedx.advice.remedies.refusal_search import RefusalSolver
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.advice.trials.goal import GoalSearch
@@ -18,6 +20,7 @@ from kschedx.base.record import replace
 from kschedx.model.api.core import Namespace, ServiceAccount
 from kschedx.model.api.policy import LimitRange, ResourceQuota
 from kschedx.model.api.scheduling import PriorityClass
+from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.admission.named_objects import KINDS_BY_REFUSAL_CODE
 from kschedx.model.cluster.workloads.ownership import Owner
 
@@ -39,7 +42,12 @@ def fixes_for_refused_pods(goal: GoalSearch, owner: Owner, review: Review) -> It
     deletes_named_object = any(
         before.all(kind).keys() - after.all(kind).keys() for kind in KINDS_BY_REFUSAL_CODE.values()
     )
+    way_back = _fix_for_typo(goal, owner, workload)
+    if way_back is not None:
+        yield way_back
     for fix in solver.solve(review):
+        if way_back is not None and fix.codes == way_back.codes:
+            continue  # the earlier amount is better than a guess
         if fix.reason_to_avoid or (
             deletes_named_object and fix.remedy_kind is RemedyKind.CREATE_MISSING
         ):
@@ -52,3 +60,25 @@ def fixes_for_refused_pods(goal: GoalSearch, owner: Owner, review: Review) -> It
             fix.solves_problem or not goal.simulate(ProposedEdits(fix.edits, owner=owner)).refusals
         ):
             yield fix
+
+
+def _fix_for_typo(goal: GoalSearch, owner: Owner, workload: Workload) -> Fix | None:
+    """Return the fix that puts back the requests which the change has raised by mistake.
+
+    Return None if there is no such request, or if the pods are refused all the same.
+    """
+    earlier = goal.problem.template_before_change
+    # For a script, the search for corrections edits the commands and files themselves.
+    if earlier is None or owner != goal.owner or goal.script is not None:
+        return None
+    pod = goal.typical_pod(owner)
+    cuts = tuple(
+        cut
+        for cut in cuts_back_to(workload.template.spec, earlier.spec, pod, goal.cluster.snapshot)
+        if cut.undoes_typo and not is_earlier_request_too_low(cut, pod, goal.cluster)
+    )
+    proposed = ProposedEdits(cuts, owner=owner, has_final_amounts=True)
+    if not (cuts and goal.simulate(proposed).reaches_goal):
+        return None
+    fix = goal.simulate_fix(proposed)
+    return None if fix.reason_to_avoid else fix

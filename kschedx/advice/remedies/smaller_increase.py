@@ -29,9 +29,6 @@ from kschedx.model.cluster.workloads.revisions import (
 )
 from kschedx.replay.simulate.experiment import WantedOutcome
 
-_FACTOR_OF_MISTAKE: Final = 10
-"""A request that has grown this many times is taken for a typo, of which no part is wanted."""
-
 
 def _revise(search: RemedySearch) -> Iterator[Proposal]:
     """Yield a harmless cut of each raised request, in place of the cuts that evict pods."""
@@ -66,7 +63,7 @@ def _cuts_of_raised_requests(search: RemedySearch) -> Iterator[LowerRequest]:
         return
     spec = problem.workload.template.spec
     for cut in cuts_back_to(spec, earlier.spec, search.pod, search.cluster.snapshot):
-        is_meant = cut.before < _FACTOR_OF_MISTAKE * cut.after
+        is_meant = not cut.undoes_typo
         if is_meant and cut.resource in shortage.resources and search.can_make(cut):
             yield cut
 

@@ -6,6 +6,7 @@ calls the methods of the class.
 """
 
 from collections.abc import Iterable, Iterator, Sequence
+from functools import cached_property
 from typing import cast
 
 from kschedx.advice.delivery import Delivery
@@ -17,6 +18,7 @@ from kschedx.advice.kubectl import checks
 from kschedx.advice.kubectl.checks import Check
 from kschedx.advice.kubectl.diffs import source_row
 from kschedx.advice.pipeline import FixSearch
+from kschedx.advice.problem import Problem
 from kschedx.advice.remedies.diagnosis_steps.proposals import lead_steps
 from kschedx.advice.remedies.queues.kueue import AdmissionSolver, is_repair
 from kschedx.advice.remedies.queues.kueue_changes import QueueingChange
@@ -29,6 +31,7 @@ from kschedx.advice.trials.review import Review
 from kschedx.advice.wording.queue_rows import queue_rows
 from kschedx.base.record import replace
 from kschedx.base.words import capitalized
+from kschedx.diagnosis.kueue.diagnoses import PreemptionNotAllowed
 from kschedx.diagnosis.kueue.diagnosis import AdmissionDiagnosis
 from kschedx.diagnosis.kueue.evidence import AdmissionEvidence
 from kschedx.diagnosis.leads.lead import Lead
@@ -46,6 +49,12 @@ class AdmissionSearch(FixSearch):
     diagnosis: AdmissionDiagnosis
     leads: Sequence[Lead] = ()
     """Findings on which component may be at fault, such as a Kueue controller that is down."""
+    asks_for_evictions: bool = False
+    """Whether the command is `kschedx preempt`."""
+
+    @cached_property
+    def problem(self) -> Problem:
+        return Problem(asks_for_evictions=self.asks_for_evictions)
 
     def propose(self, review: Review) -> Iterator[Fix]:
         yield from map(Fix.of_manual_step, self._manual_steps())
@@ -54,8 +63,16 @@ class AdmissionSearch(FixSearch):
                 (tried.change,),
                 context=_InQueue(self.evidence),
                 repairs_cause=is_repair(tried.change.instructions.code),
+                lifts_blamed_policy=self._lifts_blamed_policy(tried.change),
             )
             yield fix.with_price(victims=tried.evicts).with_outcome(tried.outcome)
+
+    def _lifts_blamed_policy(self, change: QueueingChange) -> bool:
+        """Return whether the change sets the preemption policy that the diagnosis blames."""
+        return (
+            isinstance(self.diagnosis, PreemptionNotAllowed)
+            and self.diagnosis.setting in change.preemption_fields
+        )
 
     def _manual_steps(self) -> Iterable[ManualStep]:
         """Return the steps that cannot be simulated.

@@ -21,7 +21,7 @@ from kschedx.answers.pending.why_parts import KueueAnswer
 from kschedx.answers.question.resource_pods import ResourcePods
 from kschedx.answers.question.targets import find_object_by_name, kind_named_in_target
 from kschedx.base.errors import KschedxError
-from kschedx.base.record import replace
+from kschedx.base.record import Record, replace
 from kschedx.base.words import inflect, join_names
 from kschedx.diagnosis.kueue import clauses
 from kschedx.diagnosis.kueue.clauses import workloads_read
@@ -94,6 +94,14 @@ _TOPOLOGY_GAPS: Final = (KueueGap.TOPOLOGY, KueueGap.TOPOLOGY_REQUEST)
 
 _MAX_HOLDERS: Final = 20
 """The most workloads that an explanation lists as holding the quota which a job lacks."""
+
+
+class WantedFixes(Record):
+    """The options of a question that concern its fixes, as `WhyQuestion` documents them."""
+
+    with_fixes: bool
+    all_fixes: bool
+    asks_for_evictions: bool
 
 
 class Admissions:
@@ -214,8 +222,7 @@ class Admissions:
         self,
         queued: Sequence[QueuedJob],
         *,
-        with_fixes: bool,
-        all_fixes: bool = False,
+        wanted: WantedFixes,
         pod: Pod | None = None,
         tells_if_admitted: bool = False,
     ) -> KueueAnswer:
@@ -247,11 +254,14 @@ class Admissions:
             more_wait = inflect(count, "1 more pod waits", f"{count} more pods wait")
             reported = reported.with_rows(Row(Label.WHY, f"{more_wait} for the same reason"))
         fixes = None
-        if with_fixes and not evidence.pending_pod_evidence and not isinstance(diagnosis, Admitted):
+        needs_fixes = not (evidence.pending_pod_evidence or isinstance(diagnosis, Admitted))
+        if wanted.with_fixes and needs_fixes:
             from kschedx.advice.searches.admission import AdmissionSearch
 
-            fixes = advise(AdmissionSearch(evidence, diagnosis, reported.leads))
-            fixes = replace(fixes, shows_all=all_fixes)
+            fixes = advise(
+                AdmissionSearch(evidence, diagnosis, reported.leads, wanted.asks_for_evictions)
+            )
+            fixes = replace(fixes, shows_all=wanted.all_fixes)
         explanation = _explain_group(first_group, reported, subject, fixes)
         others = (_explain_group(group, _reported_diagnosis(*group[0])) for group in groups[1:])
 

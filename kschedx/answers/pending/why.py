@@ -111,6 +111,8 @@ class WhyQuestion(Record):
     """The function that computes the explanations of many pods, possibly in parallel."""
     on_settled: OnSettled[PodVerdict | WhyReport] = ignore_unfinished
     """A callback that gets previews of the report. It is called only if there is a target."""
+    asks_for_evictions: bool = False
+    """Whether `kschedx preempt` asks, whose user wants the fix that lets Kueue evict."""
 
     def without_previews(self) -> WhyQuestion:
         return replace(self, on_settled=ignore_unfinished)
@@ -321,12 +323,11 @@ def _ask_kueue(
     """Return why the target's jobs wait for Kueue. `pod` is the target, if that is a pod."""
     if admissions is None or not jobs:
         return KueueAnswer()
+    from kschedx.answers.pending.admission import WantedFixes  # only a cluster with Kueue needs it
+
+    wanted = WantedFixes(question.with_fixes, question.all_fixes, question.asks_for_evictions)
     return admissions.explain_in_full(
-        jobs,
-        with_fixes=question.with_fixes,
-        all_fixes=question.all_fixes,
-        pod=pod,
-        tells_if_admitted=tells_if_admitted,
+        jobs, wanted=wanted, pod=pod, tells_if_admitted=tells_if_admitted
     )
 
 

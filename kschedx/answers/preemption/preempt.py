@@ -314,6 +314,7 @@ def _preempt_in_kueue(
         question.namespace,
         with_fixes=question.with_fixes,
         all_fixes=question.all_fixes,
+        asks_for_evictions=True,
     )
     report = why(snapshot, why_question, setup)
     admission = report.admission

@@ -62,8 +62,9 @@ GPU_MODEL_LABELS: Final = (
 POOL_LABELS: Final = (*GROUP_LABELS, *NAME_LABELS, "agentpool")
 """The keys of the labels that name a node's pool."""
 OS_LABELS: Final = ("kubernetes.io/os", "beta.kubernetes.io/os")
+ARCH_LABELS: Final = ("kubernetes.io/arch", "beta.kubernetes.io/arch")
 MACHINE_LABELS: Final = {
-    **dict.fromkeys(("kubernetes.io/arch", "beta.kubernetes.io/arch"), "{} processors"),
+    **dict.fromkeys(ARCH_LABELS, "{} processors"),
     **dict.fromkeys(
         ("node.kubernetes.io/instance-type", "beta.kubernetes.io/instance-type"),
         "instance type {}",

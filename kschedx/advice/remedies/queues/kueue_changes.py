@@ -73,6 +73,8 @@ class QueueingChange(Edit):
     """The numbers in the change, which the search makes as mild as it can."""
     with_amounts: Callable[[Any], QueueingChange] | None = None
     """The function that makes the same change with other `amount_edits`."""
+    preemption_fields: tuple[str, ...] = ()
+    """The fields of the queue's `spec.preemption` that the change sets."""
 
     @property
     def remedy(self) -> RemedyKind:
@@ -242,7 +244,9 @@ def propose_policies(evidence: AdmissionEvidence) -> Iterator[QueueingChange]:
             preemption: dict[str, Any] = dict(policy)
             if "borrowWithinCohort" in policy:  # Unlike the other two, this field is an object.
                 preemption["borrowWithinCohort"] = {"policy": policy["borrowWithinCohort"]}
-            yield patch_change("set-preemption-policy", message, queue, {"preemption": preemption})
+            spec_patch = {"preemption": preemption}
+            change = patch_change("set-preemption-policy", message, queue, spec_patch)
+            yield replace(change, preemption_fields=tuple(policy))
 
 
 def _preemption_policies(queue: ClusterQueue) -> list[dict[str, str]]:

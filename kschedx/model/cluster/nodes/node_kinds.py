@@ -14,6 +14,7 @@ from kschedx.model.api.selectors import EXISTS, IN
 from kschedx.model.cluster.views.cluster_view import ClusterView
 from kschedx.model.cluster.views.node_view import NodeView
 from kschedx.model.ecosystem import node_kinds as known
+from kschedx.model.ecosystem.clouds import cloud_of
 from kschedx.model.ecosystem.node_selectors import OPENSHIFT_NODE_LABEL
 from kschedx.model.ecosystem.taints import CONTROL_PLANE
 from kschedx.model.snapshot.snapshot import Snapshot
@@ -127,6 +128,14 @@ def is_one_computer(cluster: ClusterView) -> bool:
         if is_control_plane(node) or known.SELF_CONTAINED_LABEL in known.kind_labels(node):
             return True
     return bool(nodes) and all(is_local(view.node) for view in nodes)
+
+
+def has_node_pools(cluster: ClusterView) -> bool:
+    """Return whether any node runs in a cloud or names its pool, so that pools can be ordered."""
+    return any(
+        cloud_of(view.node) or any(key in view.labels for key in known.POOL_LABELS)
+        for view in cluster.nodes.values()
+    )
 
 
 def is_made_by_provider(node: Node) -> bool:
