@@ -96,7 +96,7 @@ def _touches_only_changed_fields(edit: Edit, problem: Problem) -> bool:
 def _prefers_higher_priority(fix: Fix, _: Fix, problem: Problem) -> bool:
     """If another pod took the place, or a DaemonSet's pod lacks room, a priority comes first.
 
-    That does not hold if it needs a new class above the class of the other pod, if it may lose
+    That does not hold if it takes a class only to outbid that of the other pod, if it may lose
     data, or if the DaemonSet would evict a pod that has no controller.
     """
     competitors = pods_in_its_place(problem)

@@ -345,7 +345,7 @@ FIX_RULES: Final = (
     ),
     _before_simulation(
         "priority-outbids",
-        "It needs a new class only to outbid that of its victims, and the pod was not preempted.",
+        "It takes a class only to outbid that of its victims, and the pod was not preempted.",
         outbids_class_of_victims,
         keeps_fix_in_details=True,
     ),

@@ -176,10 +176,10 @@ def test_manifest_gets_the_same_fixes_from_check_and_try(tmp_path, spec, contain
 PEER = deployment("cache", "100m", "n2", priority=CLASS["value"], priorityClassName="high")
 
 
-@pytest.mark.parametrize(("peers", "name"), [(PEER, "high"), ([], "db-priority")])
-def test_why_and_preempt_propose_the_same_class(tmp_path, peers, name):
+@pytest.mark.parametrize("peers", [PEER, []])
+def test_why_and_preempt_propose_the_same_class(tmp_path, peers):
     items = [*after_deadlock(), *peers]
 
     for command in ("why", "preempt"):
         screen = ask_about(tmp_path, items, command, "sts/db").out
-        assert re.findall(r'"priorityClassName":"(.+?)"', screen) == [name]
+        assert re.findall(r'"priorityClassName":"(.+?)"', screen) == ["high"]

@@ -1,5 +1,6 @@
 """A fix suits its cluster: it removes the named cause, takes known values, and covers the card."""
 
+import json
 import re
 from pathlib import Path
 
@@ -8,7 +9,7 @@ import yaml
 
 from tests.advice.cards import TODAY, YESTERDAY, Card, asked, of_release, output_of, why
 from tests.advice.remedies.test_smaller_increase import with_priority_classes
-from tests.replay.simulate.clusters import deployment, node, pod, spec, stateful_set
+from tests.replay.simulate.clusters import deployment, node, pod, spec
 
 ARCH = "kubernetes.io/arch"
 
@@ -193,21 +194,9 @@ def test_blamed_policy_of_kueue_is_on_the_card_beside_a_higher_quota(command, is
 
 
 def test_job_is_suspended_although_fixes_that_a_rule_holds_back_were_found_first():
-    hostname = "kubernetes.io/hostname"
-    apart = {"topologyKey": hostname, "labelSelector": {"matchLabels": {"app": "zk"}}}
-    affinity = {"podAntiAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": [apart]}}
-    names = ("n1", "n2", "n3")
-    zk, *members = stateful_set("zk", "2", *names, priority=1000, affinity=affinity)
-    items = [zk, *members, pod("reindex", "3500m", owner=("Job", "reindex"), priority=1000)]
-    for name, member in zip(names, members, strict=True):
-        claim_name = f"data-{member['metadata']['name']}"
-        claim, volume = bound_claim(claim_name)
-        member["spec"]["volumes"] = [mounting(claim_name)[0] | {"name": "data"}]
-        on_node = {"matchExpressions": [{"key": hostname, "operator": "In", "values": [name]}]}
-        volume["spec"]["nodeAffinity"] = {"required": {"nodeSelectorTerms": [on_node]}}
-        zk["spec"]["volumeClaimTemplates"] = [{"metadata": {"name": "data"}, "spec": claim["spec"]}]
-        items += [node(name, "5"), claim, volume]
+    cluster = Path(__file__).parents[1] / "fixtures/advice/job-takes-place-of-member.json"
+    items = json.loads(cluster.read_text())["items"]
 
-    card = asked(with_priority_classes(*items), "simulate-upgrade", "sts/zk")
+    card = asked(items, "simulate-upgrade", "sts/zk", "-n", "data")
 
-    assert "hold-pods" in card.offered
+    assert [fix.codes for fix in card.shown] == ["hold-pods", "add-node"]

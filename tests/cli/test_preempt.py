@@ -120,7 +120,7 @@ def test_priority_that_helps_all_is_offered_if_the_present_one_helps_some(preemp
     fixes = json.loads(preempt("middle", 3, "-o", "json"))["fixes"]["items"]
 
     (fix,) = (each for each in fixes if each["steps"][0]["code"] == "raise-priority")
-    assert "a new PriorityClass of value 25" in fix["message"]
+    assert "PriorityClass high (30)" in fix["message"]
     assert fix["outcome"]["reachesGoal"]
 
 
@@ -134,7 +134,7 @@ def test_json_has_the_outcome_beside_the_dry_run_for_one_pod(preempt):
     assert len(report["evicted"]) == 1
 
 
-@pytest.mark.parametrize(("count", "value", "placed"), [(2, 20, 2), (3, 25, 3), (4, 20, 2)])
+@pytest.mark.parametrize(("count", "value", "placed"), [(2, 20, 2), (3, 30, 3), (4, 20, 2)])
 def test_lowest_priority_that_helps_all_is_named_or_else_the_lowest_that_helps(
     preempt, count, value, placed
 ):

@@ -84,4 +84,6 @@ class AllowPreemption(RaisePriority):
 def priority_edit(higher: Priority, pod: Pod) -> RaisePriority:
     """Return the edit that lets the pod preempt with the priority `higher`."""
     kind = AllowPreemption if pod.spec.preemption_policy == PREEMPT_NEVER else RaisePriority
-    return kind(higher.priority, higher.priority_class, higher.new_name, higher.least)
+    return kind(
+        higher.priority, higher.priority_class, higher.new_name, higher.least, higher.is_borrowed
+    )

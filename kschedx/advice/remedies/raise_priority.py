@@ -57,13 +57,13 @@ def _outrank_running_pods(attempt: Attempt, cluster: ClusterView) -> Iterator[Ed
     pod = attempt.pod
     priorities = higher_priorities(pod, cluster, cluster.nodes)
     edits = [priority_edit(priority, pod.pod) for priority in priorities]
-    # A PriorityClass that exists is better than one that has to be created.
-    edits = [edit for edit in edits if edit.priority_class] or edits
+    # A PriorityClass that the pod's peers use is better than any other.
+    edits = [edit for edit in edits if edit.is_usual] or edits
     if edits and pod.pod.spec.preemption_policy == PREEMPT_NEVER:
         # Somebody has chosen that this pod evicts nobody. So only the mildest edit is proposed,
         # and not even that if it needs a new class with a higher value.
         lowest = edits[0]
-        edits = [lowest] if lowest.priority_class or lowest.priority == pod.priority else []
+        edits = [lowest] if lowest.is_usual or lowest.priority == pod.priority else []
     if len(edits) > _MAX_CLASSES:
         edits = [*edits[:_MAX_CLASSES], edits[-1]]
     return ((edit,) for edit in edits)
@@ -175,7 +175,7 @@ def raises_priority_without_reason(candidate: Fix, problem: Problem) -> bool:
 
 
 def outbids_class_of_victims(candidate: Fix, problem: Problem) -> bool:
-    """Return whether a fix creates a PriorityClass only to outrank the class of its victims.
+    """Return whether a fix creates or borrows a class only to outrank the class of its victims.
 
     Only the victims whose priority is at least that of the pod count. A pod that was preempted may
     outbid others, as nothing else would keep that from happening again.

@@ -156,7 +156,7 @@ def passes_shortage_on(candidate: Fix, problem: Problem) -> bool:
     """Return whether the fix costs other workloads pods, or leaves the culprit without any.
 
     Jobs do not count. A pod without a controller does, unless the user has asked about the fix.
-    The culprit counts like any workload if `preempt` would create a class only to outrank it.
+    The culprit counts like any workload if `preempt` would take a class only to outrank it.
     """
     effects = candidate.trial.effects
     spared = {effect.workload for effect in effects if _runs_to_completion(effect)}
@@ -168,8 +168,8 @@ def passes_shortage_on(candidate: Fix, problem: Problem) -> bool:
     edit = candidate.edits[0]
     # Somebody has ranked those pods above this one, so their workload has not taken too much.
     is_outbid = (
-        edit == problem.asked_priority
-        and isinstance(edit, RaisePriority)
+        isinstance(edit, RaisePriority)
+        and edit == problem.asked_priority
         and outbids(edit, blamed_pods(problem))
     )
     if not is_outbid:
@@ -226,8 +226,8 @@ def _only_gives_back(candidate: Fix, suspect: Suspect, problem: Problem) -> bool
 
 
 def outbids(edit: RaisePriority, others: Iterable[Pod]) -> bool:
-    """Return whether the edit creates a PriorityClass only to outrank that of one of `others`."""
-    return not edit.priority_class and any(
+    """Return whether the edit creates or borrows a class only to outrank one of `others`."""
+    return not edit.is_usual and any(
         pod.spec.priority_class_name and pod.priority > 0 and pod.priority + 1 == edit.least
         for pod in others
     )

@@ -60,7 +60,14 @@ class Priority(Record):
     new_name: str = "higher-priority"
     """The name for the PriorityClass that has to be created."""
     least: int = 0
-    """For a new PriorityClass, the lowest value that would do as well."""
+    """For a PriorityClass that the peers do not use, the lowest value that would do as well."""
+    is_borrowed: bool = False
+    """Whether the PriorityClass exists, but only others use it, or nobody."""
+
+    @property
+    def is_usual(self) -> bool:
+        """Whether the PriorityClass exists, and was asked for or is meant for such a pod."""
+        return bool(self.priority_class) and not self.is_borrowed
 
     @property
     def class_name(self) -> str:
@@ -168,8 +175,8 @@ def priority_for(pod: Pod, least: int, snapshot: Snapshot, *, is_exact: bool = F
     """Choose the PriorityClass that gives `pod` a priority of at least `least`.
 
     That is the lowest sufficient class that the pod's peers use (see `_classes_of_peers`), or else
-    a new one. A class that only others use, or nobody, was made for a purpose that the objects do
-    not show. A new class gets a round value, or with `is_exact` the value `least`.
+    another class that outranks no more pods than a new one would, or else a new one. A new class
+    gets a round value, or with `is_exact` the value `least`.
     """
     classes = snapshot.all(PriorityClass)
     peer_classes = [classes[name] for name in _classes_of_peers(pod, snapshot) if name in classes]
@@ -190,8 +197,34 @@ def priority_for(pod: Pod, least: int, snapshot: Snapshot, *, is_exact: bool = F
             return Priority(own.value, own.name)
 
     # A pod that only lacks the right to preempt keeps its priority.
-    value = least if is_exact or least == pod.priority else _round_value(least, snapshot)
+    keeps_value = is_exact or least == pod.priority
+    if not keeps_value and least > pod.priority and (other := _class_in_gap(pod, least, snapshot)):
+        return Priority(other.value, other.name, least=least, is_borrowed=True)
+    value = least if keeps_value else _round_value(least, snapshot)
     return Priority(value, "", new_class_name(workload, snapshot), least)
+
+
+def _class_in_gap(pod: Pod, least: int, snapshot: Snapshot) -> PriorityClass | None:
+    """Return the lowest class of at least `least` that outranks the same pods as `least`, or None.
+
+    The pod does not join DaemonSets or the users of the highest class, and a Job does not join
+    services, since those must stay able to evict it.
+    """
+    classes = snapshot.all(PriorityClass).values()
+    usable = [item for item in classes if _is_usable_for_preemption(item) and item.value >= least]
+    if not usable:
+        return None
+    lowest = min(usable, key=lambda item: (item.value, item.name))
+    is_job = ends_by_itself(pod)
+    is_top_class = all(item.value == lowest.value for item in usable)
+    for other in snapshot.all(Pod).values():
+        if least <= other.priority < lowest.value:
+            return None
+        if other.priority == lowest.value and (
+            is_top_class or is_one_per_node(other) or (is_job and not ends_by_itself(other))
+        ):
+            return None
+    return lowest
 
 
 def priority_of_value(pod: Pod, value: int, snapshot: Snapshot) -> Priority:
@@ -274,7 +307,7 @@ def higher_priorities(
             higher = priority_for(pod.pod, value + 1, cluster.snapshot)
             # A pod that only lacks the right to preempt may take a lower class that exists. A new
             # class keeps the pod's priority.
-            if not higher.priority_class and value < pod.priority:
+            if not higher.is_usual and value < pod.priority:
                 higher = priority_for(pod.pod, pod.priority, cluster.snapshot)
             evicts_below = higher.priority
             yield higher

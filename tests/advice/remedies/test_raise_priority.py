@@ -124,23 +124,35 @@ CLASSES = [
 ]
 NEW_CLASS = Priority(30, "", "own-priority", least=10)
 HIGH = Priority(100, "high")
+BORROWED = Priority(100, "high", least=10, is_borrowed=True)
+SERVICE_AT_100 = pod("api", "1", on="n1", owner=("ReplicaSet", "api"), priority=100)
 
 
 @pytest.mark.parametrize(
     ("kind", "others", "chosen"),
     [
-        pytest.param("StatefulSet", [], NEW_CLASS, id="unused"),
+        pytest.param("StatefulSet", [], BORROWED, id="unused"),
+        pytest.param(
+            "StatefulSet", [pod("between", "1", on="n1", priority=60)], NEW_CLASS, id="too-high"
+        ),
+        pytest.param(
+            "StatefulSet",
+            [pod("agent", "1", on="n1", owner=("DaemonSet", "logs"), priority=100)],
+            NEW_CLASS,
+            id="value-of-agents",
+        ),
+        pytest.param("Job", [SERVICE_AT_100], NEW_CLASS, id="value-of-services"),
         pytest.param(
             "StatefulSet",
             [user_of(name, "ReplicaSet") for name in ("low", "polite", "high", "top")],
             HIGH,
             id="lowest-of-peers",
         ),
-        pytest.param("StatefulSet", [user_of("high", "ReplicaSet", "pay")], NEW_CLASS, id="team"),
-        pytest.param("StatefulSet", [user_of("high", "Job")], NEW_CLASS, id="class-of-jobs"),
+        pytest.param("StatefulSet", [user_of("high", "ReplicaSet", "pay")], BORROWED, id="team"),
+        pytest.param("StatefulSet", [user_of("high", "Job")], BORROWED, id="class-of-jobs"),
         pytest.param("Job", [user_of("high", "Job")], HIGH, id="job"),
         pytest.param("DaemonSet", [user_of("high", "DaemonSet", "logs")], HIGH, id="agents"),
-        pytest.param("DaemonSet", [user_of("high", "ReplicaSet")], NEW_CLASS, id="no-agent"),
+        pytest.param("DaemonSet", [user_of("high", "ReplicaSet")], BORROWED, id="no-agent"),
         pytest.param(
             "Job",
             [priority_class("own-priority", 30)],
@@ -149,16 +161,25 @@ HIGH = Priority(100, "high")
         ),
         pytest.param(
             "Job",
-            [priority_class("own-priority", 7)],
+            [priority_class("own-priority", 7), SERVICE_AT_100],
             Priority(30, "", "own-priority-2", least=10),
             id="name-taken",
         ),
     ],
 )
-def test_class_is_the_lowest_that_peers_use_or_else_new(kind, others, chosen):
+def test_class_is_the_lowest_that_peers_use_or_else_one_that_exists_or_else_new(
+    kind, others, chosen
+):
     snapshot = cluster(node("n1"), CLASSES, others, pod("own", "1", owner=(kind, "own")))
 
     assert priority_for(snapshot.all(Pod)["default/own"], 10, snapshot) == chosen
+
+
+def test_highest_class_is_not_borrowed_from_the_pods_that_use_it():
+    own = pod("own", "1", owner=("StatefulSet", "own"))
+    snapshot = cluster(node("n1"), CLASSES, pod("vital", "1", on="n1", priority=1000), own)
+
+    assert not priority_for(snapshot.all(Pod)["default/own"], 101, snapshot).priority_class
 
 
 @pytest.mark.parametrize(
@@ -173,7 +194,8 @@ def test_class_is_the_lowest_that_peers_use_or_else_new(kind, others, chosen):
     ],
 )
 def test_new_class_gets_a_round_value_below_the_next_one_in_use(values, least, chosen):
-    classes = [priority_class(f"class-{value}", value) for value in values]
+    # A class that may preempt would be taken in place of a new one.
+    classes = [priority_class(f"c-{value}", value, preemptionPolicy="Never") for value in values]
     snapshot = cluster(node("n1"), classes, pod("own", "1", owner=("Job", "own")))
 
     assert priority_for(snapshot.all(Pod)["default/own"], least, snapshot).priority == chosen
