@@ -98,3 +98,20 @@ def metrics(pod_name, **usage):
     """Return what a pod uses an hour after its start."""
     sample = {"timestamp": "2026-03-01T09:00:00Z", "containers": [{"name": "c", "usage": usage}]}
     return namespaced("PodMetrics", pod_name, "metrics.k8s.io/v1beta1", **sample)
+
+
+def with_priority_classes(*items):
+    """Return the objects, and a PriorityClass for each priority that their pods have."""
+    classes = {}
+    for item in items:
+        spec = item.get("spec", {})
+        spec = spec.get("template", {}).get("spec", spec)
+        if value := spec.get("priority"):
+            spec["priorityClassName"] = f"class-{value}"
+            classes[value] = {
+                "apiVersion": "scheduling.k8s.io/v1",
+                "kind": "PriorityClass",
+                "metadata": {"name": f"class-{value}"},
+                "value": value,
+            }
+    return [*items, *classes.values()]

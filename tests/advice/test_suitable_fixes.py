@@ -8,7 +8,7 @@ import pytest
 import yaml
 
 from tests.advice.cards import TODAY, YESTERDAY, Card, asked, of_release, output_of, why
-from tests.advice.remedies.test_smaller_increase import with_priority_classes
+from tests.advice.objects import with_priority_classes
 from tests.replay.simulate.clusters import deployment, node, pod, spec
 
 ARCH = "kubernetes.io/arch"

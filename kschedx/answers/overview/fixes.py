@@ -33,8 +33,11 @@ from kschedx.output.reports.why import WhyReport
 from kschedx.replay.simulate.effect import harmed_effects
 from kschedx.rows.row import Label, Row
 
-AnswerFor = Callable[[str, Sequence[Row]], WhyReport]
-"""The function that answers `why` for a target, with fixes, and puts the given notes first."""
+AnswerFor = Callable[[str, Sequence[Row], Callable[[WhyParts], WhyParts] | None], WhyReport]
+"""The function that answers `why` for a target, with fixes, and puts the given notes first.
+
+Its last argument, if any, extends the parts before the report is built from them.
+"""
 _URGENT_ROWS: Final = 3
 """The number of rows that get a fix."""
 
@@ -82,7 +85,7 @@ def _with_fixes(
             continue
         row_with_fix = row
         with all_or_nothing(SearchKind.FIXES_OF_OVERVIEW) as search, suppress(KschedxError):
-            row_with_fix = _with_fix(row, answer_for(row.target, ()), replays)
+            row_with_fix = _with_fix(row, answer_for(row.target, (), None), replays)
         # A search that hit the work limit may have missed the best fix. Show none, rather than one
         # that differs from the first fix of the full answer.
         if not search.ran_out:
@@ -162,18 +165,20 @@ def _report_with_full_answer(
     if len(row.owners) > 1:
         text = _describe_other_workloads(parts, row, len(pods) - len(workload_pods))
         notes_of_answer = (Row(Label.NOTE, text), *notes)
+
+    def for_whole_row(own_parts: WhyParts) -> WhyParts:
+        if len(row.owners) == 1:
+            return own_parts
+        from kschedx.answers.overview.joint_fixes import with_fixes_for_row  # rarely needed
+
+        return with_fixes_for_row(own_parts, row, replays, lambda key: answer_for(key, (), None))
+
     effects = replays.setup.what_if_effects
     for target in targets:
         try:
-            full_answer = answer_for(target, notes_of_answer)
+            full_answer = answer_for(target, notes_of_answer, for_whole_row)
         except KschedxError:  # the snapshot may lack the workload
             continue
-        if len(row.owners) > 1:
-            from kschedx.answers.overview.joint_fixes import with_fixes_for_row  # rarely needed
-
-            full_answer = with_fixes_for_row(
-                full_answer, row, replays, lambda pod_key: answer_for(pod_key, ())
-            )
         row_with_fix = replace(row, target=target, fix=full_answer.first_fix)
         parts_with_fixes = _with_fixes_of(full_answer, parts)
         return why_report(parts_with_fixes, (row_with_fix,), notes, effects, full_answer)

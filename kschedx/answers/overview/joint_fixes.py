@@ -15,7 +15,9 @@ from kschedx.advice.fix import Fix
 from kschedx.advice.searches.shared_pods import for_all_workloads
 from kschedx.advice.wording.joint_fixes import with_steps_of_parts, with_words_of_parts
 from kschedx.answers.overview.remedies import pods_of_row
+from kschedx.answers.pending.explanation_parts import PodFixes
 from kschedx.answers.pending.replay import AllReplays
+from kschedx.answers.pending.why_parts import WhyParts
 from kschedx.base.errors import KschedxError
 from kschedx.base.record import Record, replace
 from kschedx.base.words import join_few_names
@@ -32,26 +34,29 @@ _MAX_OTHER_WORKLOADS: Final = 4
 
 
 def with_fixes_for_row(
-    answer: WhyReport,
+    parts: WhyParts,
     row: OverviewRow,
     replays: AllReplays,
     answer_for_pod: Callable[[str], WhyReport],
-) -> WhyReport:
-    """Return the answer for the row's first workload, with fixes that cover the row's others."""
+) -> WhyParts:
+    """Return the parts about the row's first workload, with fixes that cover the row's others."""
     snapshot = replays.snapshot
     pods = pods_of_row(row, snapshot)
     pod_by_workload = {top_workload(pod, snapshot): pod for pod in reversed(pods)}
     others = [pod_by_workload[owner] for owner in row.owners[1:] if owner in pod_by_workload]
     if not others:
-        return answer
+        return parts
     workloads = _OtherWorkloads(pods, others, row.owners[0].namespace, replays, answer_for_pod)
-    explanations = []
-    for explanation in answer.explanations:
+    keys = {pod.key for pod in pods}
+    found = {}
+    for explanation in parts.explanations:
         fixes = explanation.fixes
-        if fixes and any(pod.key == explanation.pod.key for pod in pods):
-            fixes = replace(fixes, items=tuple(map(workloads.extend, fixes.items)))
-        explanations.append(replace(explanation, fixes=fixes))
-    return replace(answer, explanations=tuple(explanations))
+        if fixes and explanation.pod.key in keys:
+            extended = replace(fixes, items=tuple(map(workloads.extend, fixes.items)))
+            found[explanation.pod.key] = PodFixes(
+                extended, explanation.scale_up, explanation.what_if
+            )
+    return parts.with_fixes(found)
 
 
 class _OtherWorkloads(Record, dict=True):

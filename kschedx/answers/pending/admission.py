@@ -12,7 +12,7 @@ from __future__ import annotations
 
 from collections.abc import Hashable, Iterable, Sequence
 from functools import cached_property
-from typing import Final
+from typing import Final, Protocol
 
 from kschedx.advice.fixes import Fixes
 from kschedx.advice.pipeline import advise
@@ -21,7 +21,7 @@ from kschedx.answers.pending.why_parts import KueueAnswer
 from kschedx.answers.question.resource_pods import ResourcePods
 from kschedx.answers.question.targets import find_object_by_name, kind_named_in_target
 from kschedx.base.errors import KschedxError
-from kschedx.base.record import Record, replace
+from kschedx.base.record import replace
 from kschedx.base.words import inflect, join_names
 from kschedx.diagnosis.kueue import clauses
 from kschedx.diagnosis.kueue.clauses import workloads_read
@@ -96,12 +96,17 @@ _MAX_HOLDERS: Final = 20
 """The most workloads that an explanation lists as holding the quota which a job lacks."""
 
 
-class WantedFixes(Record):
+class WantedFixes(Protocol):
     """The options of a question that concern its fixes, as `WhyQuestion` documents them."""
 
-    with_fixes: bool
-    all_fixes: bool
-    asks_for_evictions: bool
+    @property
+    def with_fixes(self) -> bool: ...
+
+    @property
+    def all_fixes(self) -> bool: ...
+
+    @property
+    def asks_for_evictions(self) -> bool: ...
 
 
 class Admissions:
@@ -221,8 +226,8 @@ class Admissions:
     def explain_in_full(
         self,
         queued: Sequence[QueuedJob],
-        *,
         wanted: WantedFixes,
+        *,
         pod: Pod | None = None,
         tells_if_admitted: bool = False,
     ) -> KueueAnswer:

@@ -9,7 +9,7 @@ search for fixes is slow, so a *preview* of the answer is passed to `on_settled`
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from contextlib import suppress
 from functools import partial
 from typing import TYPE_CHECKING
@@ -165,7 +165,11 @@ def why(
 
 
 def _answer_for_row(
-    question: WhyQuestion, replays: AllReplays, target: str, first_notes: Sequence[Row]
+    question: WhyQuestion,
+    replays: AllReplays,
+    target: str,
+    first_notes: Sequence[Row],
+    extend: Callable[[WhyParts], WhyParts] | None,
 ) -> WhyReport:
     """Return the report on the target of one row of an overview. `first_notes` precede its own."""
     # Compute the full answer: a row for several workloads may show another fix than the first.
@@ -179,6 +183,7 @@ def _answer_for_row(
     parts = _explain_target(question, replays)
     overview = _overview_of(parts, replays)
     parts = _with_fix_for_remaining_pods(parts, overview, question, replays)
+    parts = extend(parts) if extend else parts
     notes = dict.fromkeys((*first_notes, *all_notes(parts, replays)))
     return why_report(parts, overview, tuple(notes), replays.setup.what_if_effects)
 
@@ -323,12 +328,7 @@ def _ask_kueue(
     """Return why the target's jobs wait for Kueue. `pod` is the target, if that is a pod."""
     if admissions is None or not jobs:
         return KueueAnswer()
-    from kschedx.answers.pending.admission import WantedFixes  # only a cluster with Kueue needs it
-
-    wanted = WantedFixes(question.with_fixes, question.all_fixes, question.asks_for_evictions)
-    return admissions.explain_in_full(
-        jobs, wanted=wanted, pod=pod, tells_if_admitted=tells_if_admitted
-    )
+    return admissions.explain_in_full(jobs, question, pod=pod, tells_if_admitted=tells_if_admitted)
 
 
 def _object_admitted_by_kueue(

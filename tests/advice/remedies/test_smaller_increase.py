@@ -1,28 +1,11 @@
 """Of a raised request that does not fit, a fix keeps the largest round part that evicts nothing."""
 
 from tests.advice.cards import asked, in_why_and_try, of_release
-from tests.advice.objects import with_container
+from tests.advice.objects import with_container, with_priority_classes
 from tests.replay.simulate.clusters import deployment, node, stateful_set
 
 PRIORITY = {"priority": 100}
 NOT_PREEMPTED = {"priority": 1000}
-
-
-def with_priority_classes(*items):
-    """Return the objects, and a PriorityClass for each priority that their pods have."""
-    classes = {}
-    for item in items:
-        spec = item.get("spec", {})
-        spec = spec.get("template", {}).get("spec", spec)
-        if value := spec.get("priority"):
-            spec["priorityClassName"] = f"class-{value}"
-            classes[value] = {
-                "apiVersion": "scheduling.k8s.io/v1",
-                "kind": "PriorityClass",
-                "metadata": {"name": f"class-{value}"},
-                "value": value,
-            }
-    return [*items, *classes.values()]
 
 
 def neighbours():
