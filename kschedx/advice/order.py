@@ -143,13 +143,15 @@ def _prefers_keeping_workload_intact(fix: Fix, other: Fix, problem: Problem) -> 
 
 
 def _prefers_own_architecture(fix: Fix, other: Fix, problem: Problem) -> bool:
-    """Without node pools, dropping a selector for an architecture comes before a new machine."""
+    """With one node and no pools, dropping a selector for an architecture comes before a node."""
     drops_architecture = all(
         isinstance(edit, DropNodeSelector) and edit.key in ARCH_LABELS for edit in fix.edits
     )
     if not (drops_architecture and other.remedy_kind in _BUYS_MACHINES and problem.cluster):
         return False
-    return not (fix.count_losses().short_workload_count or has_node_pools(problem.cluster))
+    # Such a selector is often meant, so it comes second wherever adding a machine is usual.
+    is_single_machine = len(problem.cluster.nodes) == 1 and not has_node_pools(problem.cluster)
+    return is_single_machine and not fix.count_losses().short_workload_count
 
 
 PREFERENCES: Final = (

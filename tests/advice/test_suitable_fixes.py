@@ -91,7 +91,7 @@ def sandbox_card(node_labels, pod_labels=None):
     return why([node("n1", labels={ARCH: "arm64", **node_labels}), waiting], "sandbox")
 
 
-def test_selector_for_an_architecture_comes_first_without_node_pools():
+def test_selector_for_an_architecture_comes_first_on_a_single_machine():
     selector, machine = sandbox_card({}, {"app.kubernetes.io/managed-by": "bench"}).shown
 
     assert selector.codes == "drop-node-selector"
