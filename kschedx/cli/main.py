@@ -61,6 +61,7 @@ _PLAIN_WORDS: Final = (
 COMMANDS: Final = (
     "why",
     "preempt",
+    "capacity",
     "score",
     "queues",
     "try",

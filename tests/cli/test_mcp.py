@@ -44,6 +44,7 @@ EVERY_TOOL: Final[dict[str, dict[str, Any]]] = {
     "try": {"commands": "kubectl cordon worker-2 && kubectl delete node worker-1"},
     "failure": {"nodes": ["worker-1"]},
     "max": {"target": "sts/api", "of": "cpu"},
+    "capacity": {},
 }
 
 

@@ -11,6 +11,7 @@ from kschedx.base.errors import KschedxError
 from kschedx.base.words import printable
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.output.render.brief import BriefReport
+from kschedx.output.reports.capacity import CapacityReport
 from kschedx.output.reports.check import CheckReport
 from kschedx.output.reports.preempt import PreemptReport
 from kschedx.output.reports.simulation import SimulationReport
@@ -31,6 +32,8 @@ def _message_with_hint(error: KschedxError) -> str:
 def require_reads_for_tool(snapshot: Snapshot, report: BriefReport) -> None:
     """Raise KschedxError if a failed list may hide a problem that the report lacks."""
     if isinstance(report, CheckReport):  # `check` has done so before it dropped any finding
+        return
+    if isinstance(report, CapacityReport):  # it names what is not checked, and gives no all-clear
         return
     if isinstance(report, SimulationReport | RolloutList):
         require_reads_for_report(snapshot, report)

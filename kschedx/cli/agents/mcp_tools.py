@@ -20,6 +20,7 @@ from pydantic import Field
 from kschedx import __version__
 from kschedx.answers.any_change.script import try_script
 from kschedx.answers.any_change.written_objects import writes_of_manifests, writes_of_script
+from kschedx.answers.capacity.capacity import CapacityQuestion, capacity
 from kschedx.answers.manifests.audit import audit_cluster
 from kschedx.answers.manifests.check import check
 from kschedx.answers.manifests.check_result import check_report
@@ -40,12 +41,12 @@ from kschedx.base.errors import KschedxError
 from kschedx.base.record import replace
 from kschedx.changes.deploy.errors import UnreadableError
 from kschedx.changes.deploy.kubectl.reader import Readers, Script
-from kschedx.changes.deploy.manifests.plan import ManifestChange
 from kschedx.changes.deploy.shell.reading import read_script
 from kschedx.changes.detection.audit.scope import AuditScope
 from kschedx.changes.scenarios.drain.kubectl import DrainOptions
 from kschedx.cli.agents.mcp_cluster import CachedCluster, Scope, WhatIf
 from kschedx.cli.agents.mcp_errors import describe_error, require_reads_for_tool
+from kschedx.cli.agents.mcp_manifests import namespaces_in, parse_change
 from kschedx.cli.agents.mcp_parameters import (
     AS_KUBECTL,
     AddNodes,
@@ -67,7 +68,6 @@ from kschedx.cli.sources.required_input import RequiredInput, with_required_node
 from kschedx.cli.sources.rereading import Rereader
 from kschedx.cli.sources.script_programs import ScriptPrograms
 from kschedx.findings.settings import CheckSettings
-from kschedx.input.files.manifests import parse_manifests
 from kschedx.model.api.selectors import parse_selector_text
 from kschedx.model.cluster.clock import Timing
 from kschedx.model.snapshot.snapshot import Snapshot
@@ -224,7 +224,7 @@ class Tools:
                 if edits != WorkloadEdits():
                     raise KschedxError("no-workload", "a change needs a workload as its target")
                 return simulate_all(snapshot, setup, UpgradeOptions(), namespace)
-            to = _parse_change(manifests, base, namespace, snapshot) if manifests else None
+            to = parse_change(manifests, base, namespace, snapshot) if manifests else None
             change = replace(edits.parse(), manifest_change=to)
             # This contacts the API server only with --dry-run=server or --read-keys.
             snapshot = self._cluster.query_server(
@@ -243,7 +243,7 @@ class Tools:
             what_if,
             (namespace, target),
             RequiredInput.CHANGE,
-            find_namespaces=partial(_namespaces_in, manifests, base),
+            find_namespaces=partial(namespaces_in, manifests, base),
         )
 
     def drain(
@@ -312,7 +312,7 @@ class Tools:
         """Check manifests before they are applied: Pending pods, stuck rollouts, evictions."""
 
         def ask(snapshot: Snapshot, setup: Setup) -> BriefReport:
-            change = _parse_change(manifests, base, namespace, snapshot)
+            change = parse_change(manifests, base, namespace, snapshot)
             if change.manifests.nothing_to_check and not change.keeps_part_of_base:
                 raise KschedxError("nothing-to-check", "the manifests have no workload to check")
             snapshot = self._cluster.query_server(
@@ -329,7 +329,7 @@ class Tools:
             what_if,
             (namespace, None),
             RequiredInput.CHANGE,
-            find_namespaces=partial(_namespaces_in, manifests, base),
+            find_namespaces=partial(namespaces_in, manifests, base),
         )
 
     def check_all(
@@ -474,6 +474,27 @@ class Tools:
         what_if = WhatIf(with_objects, without_objects, add_nodes, namespace)
         return self._answer(("max", target, of, namespace, container), proof, ask, what_if)
 
+    def capacity(
+        self,
+        by: Annotated[str, Field(description="pool, zone, node, namespace or a label.")] = "pool",
+        *,
+        selector: Annotated[str, Field(description="Only nodes with these labels.")] = "",
+        namespace: Annotated[str | None, Field(description="Its requests and quotas.")] = None,
+        priority_class: Annotated[str, Field(description="The class that preempts.")] = "",
+        proof: Proof = None,
+        with_objects: WithObjects = "",
+        without_objects: WithoutObjects = None,
+        add_nodes: AddNodes = None,
+    ) -> str:
+        """Show the free room, and the largest pod that fits with and without preemption."""
+        question = CapacityQuestion(by, selector, namespace, priority_class)
+        what_if = WhatIf(with_objects, without_objects, add_nodes, namespace)
+
+        def ask(snapshot: Snapshot, setup: Setup) -> BriefReport:
+            return capacity(snapshot, question, setup)
+
+        return self._answer(question, proof, ask, what_if, (namespace, None), RequiredInput.PODS)
+
     def _require_own_cluster(self, script: Script) -> None:
         """Raise UnreadableError if the script names another context or kubeconfig than the server.
 
@@ -558,6 +579,7 @@ def create_server(
         tools.try_,
         tools.failure,
         tools.max,
+        tools.capacity,
     ):
         server.add_tool(
             tool,
@@ -569,17 +591,3 @@ def create_server(
             structured_output=False,
         )
     return server
-
-
-def _namespaces_in(manifests: str, base: str, default: str) -> list[str]:
-    """Return the namespaces that the manifests and their base name."""
-    return _parse_change(manifests, base, default, Snapshot()).namespaces if manifests else []
-
-
-def _parse_change(
-    manifests: str, base: str, namespace: str | None, snapshot: Snapshot
-) -> ManifestChange:
-    """Parse the manifests to apply, and the `base` manifests that were applied last, if any."""
-    namespace = namespace or snapshot.context_namespace
-    last_applied = parse_manifests(base, namespace) if base else None
-    return ManifestChange(parse_manifests(manifests, namespace), last_applied)

@@ -113,6 +113,11 @@ def complete_priority_class(context: typer.Context, incomplete: str) -> list[str
     return _filter_completions((name for _, name in names), incomplete)
 
 
+def complete_grouping(incomplete: str) -> list[str]:
+    """Complete the value of `capacity --by`."""
+    return _filter_completions(("pool", "zone", "node", "namespace"), incomplete)
+
+
 def complete_try_command(context: typer.Context, incomplete: str) -> list[str]:
     """Complete the command after `kschedx try`: "kubectl", its verb, then a node or a workload."""
     from kschedx.changes.deploy.kubectl.flags import STRICTLY_PARSED_VERBS

@@ -108,7 +108,7 @@ def style_of_stdout(display: Display, snapshot: Snapshot | None, *, details: boo
     return Style(
         width=shutil.get_terminal_size((PIPE_WIDTH, 0)).columns if is_terminal else PIPE_WIDTH,
         colour=is_terminal and not no_color,
-        ascii_only=not _stdout_can_encode("·…→█░"),
+        ascii_only=not _stdout_can_encode("·…→█▒░"),
         details=details,
         arguments=repeatable_arguments(),
         short_names={} if snapshot is None else short_node_names(snapshot.all(Node)),

@@ -22,6 +22,7 @@ from kschedx.base.words import (
 )
 from kschedx.model.cluster.wording.statements import StatementKind
 from kschedx.output.render.json import report_to_dict
+from kschedx.output.render.statements.capacity import capacity_statements
 from kschedx.output.render.statements.check import check_statements
 from kschedx.output.render.statements.pod_groups import group_statements, queue_statements
 from kschedx.output.render.statements.preempt import preemption_statements
@@ -33,6 +34,7 @@ from kschedx.output.render.statements.simulations import (
 )
 from kschedx.output.render.statements.statement import BriefStatement, drop_needless_fallbacks
 from kschedx.output.render.statements.why import why_statements
+from kschedx.output.reports.capacity import CapacityReport
 from kschedx.output.reports.check import CheckReport
 from kschedx.output.reports.drain import DrainReport
 from kschedx.output.reports.pod_groups import PodGroupReport, QueueReport
@@ -79,6 +81,7 @@ BriefReport = (
     | DrainReport
     | CheckReport
     | WhatIfReport
+    | CapacityReport
 )
 
 
@@ -212,6 +215,7 @@ def _statements(report: BriefReport) -> Iterator[BriefStatement]:
     raise NotImplementedError(type(report).__name__)
 
 
+_statements.register(CapacityReport, capacity_statements)
 _statements.register(WhyReport, why_statements)
 _statements.register(PodGroupReport, group_statements)
 _statements.register(QueueReport, queue_statements)

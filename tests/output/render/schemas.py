@@ -13,6 +13,7 @@ COMMANDS = {
     "PodGroupReport": "why",
     "QueueReport": "why",
     "QueuesReport": "queues",
+    "CapacityReport": "capacity",
     "ScoreReport": "score",
     "PreemptReport": "preempt",
     "VerifyReport": "verify",

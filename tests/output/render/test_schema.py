@@ -8,6 +8,7 @@ import json
 import jsonschema
 import pytest
 
+from kschedx.output.reports.capacity import CapacityReport
 from kschedx.output.reports.check import CheckReport
 from kschedx.output.reports.drain import DrainReport
 from kschedx.output.reports.pod_groups import PodGroupReport, QueueReport
@@ -23,6 +24,7 @@ from tests.output.render.json_schema import json_schema
 from tests.output.render.schemas import COMMANDS, SCHEMAS
 
 REPORTS = (
+    CapacityReport,
     CheckReport,
     PodGroupReport,
     DrainReport,

@@ -9,7 +9,7 @@ from collections.abc import Collection, Iterable
 from typing import Final, Self
 
 from kschedx.base.record import Record, replace
-from kschedx.model.api.quantity import CPU, unit
+from kschedx.model.api.quantity import CPU, format_exact, unit
 
 _CORE: Final = 1000
 """The millicores in one core."""
@@ -150,3 +150,19 @@ class Unit(Record):
     def format_with_noun(self, value: int, *, needed: bool = False) -> str:
         """Format an amount with the resource's name, such as "1500m cpu" or "1 GPU"."""
         return f"{self.format_number(value, needed=needed)} {self.noun_for(value)}"
+
+
+def format_at_most(resource: str, value: int) -> str:
+    """Format an amount briefly, such as "900m", "5.2" or "6.5Gi", and never as more than it is."""
+    if resource == CPU and value >= _CORE:
+        return _format_tenths(value, _CORE)
+    if unit(resource) == "bytes" and value >= _GI:
+        return f"{_format_tenths(value, _GI)}Gi"
+    if unit(resource) == "bytes" and value >= _MI:
+        return f"{value // _MI}Mi"
+    return format_exact(resource, value)
+
+
+def _format_tenths(value: int, size: int) -> str:
+    whole, tenths = divmod(10 * value // size, 10)
+    return f"{whole}.{tenths}" if tenths else str(whole)

@@ -2,9 +2,11 @@
 
 from typing import Final
 
+from kschedx.output.render.html.capacity import render_capacity_page
 from kschedx.output.render.html.check import render_problems
 from kschedx.output.render.html.details import MAX_CARDS, Layout, render_sections
 from kschedx.output.render.html.page import page
+from kschedx.output.reports.capacity import CapacityReport
 from kschedx.output.reports.cards.card import Card
 from kschedx.output.reports.cards.check import check_card, check_details
 from kschedx.output.reports.cards.drain import drain_card, drain_details
@@ -43,6 +45,8 @@ def render_html(report: object, source: str = "") -> str:
 
     `source` names the input for the footer, such as "context prod" or "cluster.json".
     """
+    if isinstance(report, CapacityReport):
+        return render_capacity_page(report, source)
     title = ""
     max_names = _MAX_NODE_NAMES
     if isinstance(report, RolloutReport | DrainReport):

@@ -20,7 +20,7 @@ from kschedx.replay.engine.causes.room import InsufficientResource
 _VISIBLE_ROWS: Final = 12
 """The number of rows that are shown at once. Further ones are collapsed."""
 _MAX_ROWS: Final = 200
-_BAR_HEIGHT: Final = 16
+BAR_HEIGHT: Final = 16
 """Height of a bar, in pixels."""
 
 
@@ -125,11 +125,11 @@ def _bar(room: NodeRoom, full_width: int) -> Markup:
     for colour, (name, amount) in zip(_SEGMENT_CLASSES, room.shares.items(), strict=True):
         if amount > 0:
             tooltip = f"{name}: {show_amount(room.resource, amount)} {room.resource}"
-            segments.append(_segment(start, amount, full_width, colour, tooltip))
+            segments.append(draw_segment(start, amount, full_width, colour, tooltip))
             start += amount
     need_class = "need lacks" if room.short_by else "need"
-    need = _segment(room.used + room.reserved, room.need, full_width, need_class, room.message)
-    bar = tag("svg", *segments, need, width="100%", height=_BAR_HEIGHT, aria_hidden="true")
+    need = draw_segment(room.used + room.reserved, room.need, full_width, need_class, room.message)
+    bar = tag("svg", *segments, need, width="100%", height=BAR_HEIGHT, aria_hidden="true")
     # Screen readers skip the drawing, and get its numbers from a span that is not displayed.
     shares = ", ".join(
         f"{show_amount(room.resource, amount)} {name}"
@@ -140,7 +140,7 @@ def _bar(room: NodeRoom, full_width: int) -> Markup:
     return concatenate((bar, text))
 
 
-def _segment(start: int, amount: int, full_width: int, css_class: str, tooltip: str) -> Markup:
+def draw_segment(start: int, amount: int, full_width: int, css_class: str, tooltip: str) -> Markup:
     """Draw one rectangle of a bar. The three numbers are amounts of the resource."""
     total = max(full_width, 1)
     # The pod's request is an outline, which is drawn a little inside the bar.
@@ -150,7 +150,7 @@ def _segment(start: int, amount: int, full_width: int, css_class: str, tooltip: 
         x=f"{100 * start / total:.4g}%",
         width=f"{100 * amount / total:.4g}%",
         y=inset,
-        height=_BAR_HEIGHT - 2 * inset,
+        height=BAR_HEIGHT - 2 * inset,
         class_=css_class,
     )
     return tag("g", tag("title", tooltip), box)

@@ -184,7 +184,12 @@ def _styled_verbatim_line(line: str, row: Row, page: Page) -> tuple[str, str]:
 def _usage_bar(usage: Usage) -> str:
     """Draw a bar that shows how much of a node's resource is requested."""
     free = _BAR_WIDTH * max(0, usage.total - usage.used) // max(1, usage.total)
-    return f"{'█' * (_BAR_WIDTH - free)}{'░' * free}"
+    return draw_bar(_BAR_WIDTH, _BAR_WIDTH - free)
+
+
+def draw_bar(width: int, filled: int, shaded: int = 0) -> str:
+    """Draw a bar with `filled` of its characters taken, of which the last `shaded` are shaded."""
+    return f"{'█' * (filled - shaded)}{'▒' * shaded}{'░' * (width - filled)}"
 
 
 def _write_table(page: Page, table: EffectTable) -> None:

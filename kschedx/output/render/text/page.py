@@ -58,7 +58,9 @@ _NODE_NAME_CANDIDATE: Final = lazy_compile(
 
 It also matches a whole quotation or command, so that the names in those are not shortened.
 """
-_ASCII_REPLACEMENTS: Final = str.maketrans({"·": "|", "…": "~", "→": ">", "█": "#", "░": "."})
+_ASCII_REPLACEMENTS: Final = str.maketrans(
+    {"·": "|", "…": "~", "→": ">", "█": "#", "▒": "+", "░": "."}
+)
 """The replacements for the symbols that an output limited to ASCII cannot show."""
 
 
@@ -319,7 +321,7 @@ def write_omitted_count(page: Page, count: int, noun: str) -> None:
         page.write_prose(f"and {format_count(count, f'more {noun}')}", style="quiet", indent=2)
 
 
-def _display_width(text: str) -> int:
+def display_width(text: str) -> int:
     """Return the width of the text on a terminal, without loading rich for plain ASCII."""
     if text.isascii() and text.isprintable():
         return len(text)
@@ -331,20 +333,18 @@ def _display_width(text: str) -> int:
 def write_rows(page: Page, rows: Sequence[Sequence[str]]) -> None:
     """Write aligned rows. The last cell wraps, or moves below the others if they are too wide."""
     rows = [[*map(page.shorten_node_names, row)] for row in rows]
-    widths = [max(map(_display_width, column)) for column in zip(*rows, strict=True)]
+    widths = [max(map(display_width, column)) for column in zip(*rows, strict=True)]
     # Two spaces come before each column.
     room_for_last = min(page.width, PIPE_WIDTH) - sum(widths[:-1]) - 2 * len(widths)
-    longest_word = max(
-        (_display_width(word) for row in rows for word in row[-1].split()), default=0
-    )
+    longest_word = max((display_width(word) for row in rows for word in row[-1].split()), default=0)
     needed_for_last = max(longest_word, min(widths[-1], _MIN_LAST_COLUMN_WIDTH))
     is_last_below = len(widths) > _MAX_COLUMNS_WITHOUT_STACKING and room_for_last < needed_for_last
-    first_width = max(_display_width(row[0].strip()) for row in rows)
+    first_width = max(display_width(row[0].strip()) for row in rows)
     for *cells, last_cell in rows:
         if is_last_below:
             prefix = f"{cells[0].strip():>{first_width}}  "
             page.write_prose("  ".join(filter(None, cells[1:])), indent=2, prefix=prefix)
-            page.write_prose(last_cell, indent=4 + _display_width(prefix))
+            page.write_prose(last_cell, indent=4 + display_width(prefix))
         else:
             padded = (cell.ljust(width) for cell, width in zip(cells, widths, strict=False))
             page.write_prose(last_cell, indent=2, prefix="  ".join([*padded, ""]))
