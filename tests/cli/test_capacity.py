@@ -220,3 +220,18 @@ def test_the_page_draws_each_pod(ask: Ask) -> None:
 
     assert "<title>shop/checkout-1: 1100m cpu</title>" in page
     assert "<title>data/db-2: 24Gi memory</title>" in page
+
+
+def test_a_healthy_why_points_to_capacity(capsys: pytest.CaptureFixture[str]) -> None:
+    run(["why", *EXAMPLE])
+
+    assert (
+        "How much room is left: kschedx capacity -f example:capacity\n" in capsys.readouterr().out
+    )
+
+
+def test_why_shows_the_bars_and_largest_pods_of_a_node(capsys: pytest.CaptureFixture[str]) -> None:
+    run(["why", "node/general-2", *EXAMPLE])
+
+    text = " ".join(capsys.readouterr().out.split())
+    assert "█░░ 3600m of 4 cpu requested: shop/web-2 (1500m), shop/checkout-2 (1100m)" in text

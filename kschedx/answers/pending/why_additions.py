@@ -27,6 +27,7 @@ from kschedx.diagnosis.reported.agreement import AgreementStatus
 from kschedx.diagnosis.situation import FITS_NO_NODE
 from kschedx.model.api.horizontal_autoscaler import HorizontalPodAutoscaler
 from kschedx.model.api.meta import Object
+from kschedx.model.api.node import Node
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.storage import PersistentVolumeClaim
 from kschedx.model.api.workloads.job import CronJob
@@ -53,12 +54,22 @@ def all_notes(parts: WhyParts, replays: AllReplays) -> tuple[Row, ...]:
     """Return the notes of the answer's parts, and then those on what the input lacks."""
     snapshot = replays.snapshot
     notes = [*parts.notes]
+    notes += _describe_asked_node(parts, replays)
     notes += _note_unknown_fields(parts.explanations, snapshot)
     notes += _note_unread_claims(parts.featured_explanation, snapshot)
     notes += (Row(Label.UNSURE, warning) for warning in snapshot.warnings)
     if any(explanation.was_replayed for explanation in parts.explanations):
         notes += replays.setup.version_rows
     return tuple(notes)
+
+
+def _describe_asked_node(parts: WhyParts, replays: AllReplays) -> Iterator[Row]:
+    """Yield the bars of the node that the question names; nothing if it names no node."""
+    asked = parts.target.workload if isinstance(parts.target, OneObject) else None
+    if asked is not None and asked.kind == Node.kind_name:
+        from kschedx.answers.capacity.one_node import node_usage_rows
+
+        yield from node_usage_rows(asked.name, replays.any_cluster)
 
 
 def _note_unknown_fields(explanations: Sequence[Explanation], snapshot: Snapshot) -> Iterator[Row]:

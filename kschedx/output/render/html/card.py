@@ -52,6 +52,7 @@ def render_card(card: Card, *, level: int = 1, excerpt: str = "", source: str = 
         render_what_to_do(card.what_to_do, level=level + 1) if card.what_to_do else "",
         _with_heading(card.entries_heading, entries, level + 1) if card.entries_heading else "",
         _next_question(card.next_question) if card.next_question else "",
+        _next_question(card.further_question) if card.further_question else "",
         _footer(card, source),
         class_="card",
     )

@@ -47,7 +47,8 @@ _GAP: Final = "  "
 class _Length(Record):
     """How much of the tables is shown."""
 
-    has_zones: bool = True
+    pools_with_zones: int | None = None
+    """The number of pools, the largest first, that have a row for each zone; None for all."""
     max_rows: int | None = None
     """The number of groups, and of namespaces; None for all."""
 
@@ -105,8 +106,9 @@ def _lengths(report: CapacityReport) -> Iterator[_Length]:
     """Yield ever shorter forms of the tables."""
     row_count = min(max(len(report.groups), len(report.namespaces), _MIN_ROWS), _SCREEN_LINES)
     yield _Length(max_rows=row_count)
+    yield _Length(pools_with_zones=1, max_rows=row_count)
     for max_rows in range(row_count, _MIN_ROWS - 1, -1):
-        yield _Length(has_zones=False, max_rows=max_rows)
+        yield _Length(pools_with_zones=0, max_rows=max_rows)
 
 
 def _render(report: CapacityReport, style: Style, length: _Length) -> str:
@@ -136,7 +138,14 @@ def _heading(name: str) -> str:
 
 def _write_groups(page: Page, report: CapacityReport, length: _Length) -> None:
     groups = report.groups[: length.max_rows]
-    lines = [line for group in groups for line in _lines_of(group, page, length)]
+    zoned_count = len(groups[: length.pools_with_zones])
+    lines: list[_Line] = []
+    for index, group in enumerate(groups):
+        if index >= zoned_count > 0 and len(group.zones) > 1:
+            (line,) = _lines_of(group, page, has_zones=False)
+            lines.append(replace(line, zone=f"{len(group.zones)} zones"))
+        else:
+            lines += _lines_of(group, page, has_zones=zoned_count > 0)
     for columns in _COLUMN_CHOICES:
         table = _cells(lines, columns, report)
         widths = _column_widths(table)
@@ -162,11 +171,11 @@ def _write_groups(page: Page, report: CapacityReport, length: _Length) -> None:
     page.write_prose(_legend(report), indent=_INDENT, style="quiet")
 
 
-def _lines_of(group: CapacityGroup, page: Page, length: _Length) -> Iterator[_Line]:
+def _lines_of(group: CapacityGroup, page: Page, *, has_zones: bool) -> Iterator[_Line]:
     name = page.shorten_node_names(group.name) or NO_NAME
     growth = tuple(filter(None, [describe_growth(group)]))
-    if not length.has_zones or len(group.zones) <= 1:
-        zone_name = group.zones[0].name if length.has_zones and group.zones else ""
+    if not has_zones or len(group.zones) <= 1:
+        zone_name = group.zones[0].name if has_zones and group.zones else ""
         yield _Line(group, name, zone_name, (*describe_nodes(group), *growth))
         return
     # What holds for all zones is said once, below the last of them.

@@ -425,8 +425,9 @@ def _has_diff(fix: Fix) -> bool:
 
 def _write_footer(page: Page, card: Card) -> None:
     page.blank_line()
-    if card.next_question is not None and not page.style.details:
-        _write_next_question(page, card.next_question)
+    for question in (card.next_question, card.further_question):
+        if question is not None and not page.style.details:
+            _write_next_question(page, question)
     write_footer(page, card.footer_sentences)
 
 
@@ -457,7 +458,7 @@ def _write_next_question(page: Page, question: NextQuestion) -> None:
         options = (*question.options, *source_options(page.style.arguments))
     else:
         options = _follow_up_arguments(question, page.style)
-    if options:
+    if options or not question.target:
         command = shlex.join(("kschedx", question.command, *options))
         page.write_unwrapped(f"{question.introduction}: {command}", indent=0)
     else:

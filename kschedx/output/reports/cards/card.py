@@ -164,6 +164,8 @@ class Card(Record, kw_only=True):
     entries_heading: str = ""
     """A heading for `entries`. With one they follow the fixes, and without one they come before."""
     next_question: NextQuestion | None = None
+    further_question: NextQuestion | None = None
+    """A second command to suggest, after `next_question`."""
     footer_sentences: tuple[str, ...] = ()
     """Sentences on versions and on the limits of the searches, for --details."""
     details: tuple[Section, ...] = ()

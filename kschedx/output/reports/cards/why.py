@@ -51,6 +51,7 @@ def why_card(report: WhyReport) -> Card:
     listed_causes = _listed_causes(report)
     entries, more_entries = overview_entries(listed_causes, by_pod=main is not None)
     next_question = None
+    further_question = None
     if listed_causes:
         first = listed_causes[0]
         introduction = "More on the first" if main is None else "More on the next reason"
@@ -58,6 +59,7 @@ def why_card(report: WhyReport) -> Card:
     elif report.is_all_clear:
         scope = ("-n", report.namespace) if report.namespace else ()
         next_question = NextQuestion("What would fail next", "check", options=("--all", *scope))
+        further_question = NextQuestion("How much room is left", "capacity", options=scope)
     also_reported = report.also_reported.items[:MAX_ALSO_REPORTED]
     return Card(
         verdict=report.message,
@@ -71,6 +73,7 @@ def why_card(report: WhyReport) -> Card:
         also_reported=tuple(statement.text for statement in also_reported),
         what_to_do=None if report.node else _what_to_do(report),  # --node shows no fixes
         next_question=next_question,
+        further_question=further_question,
         footer_sentences=tuple(
             filter(None, (report.footer, report.agreement_sentence, *report.limits))
         ),
