@@ -96,7 +96,7 @@ picture: $(VENV)/.installed
 	$(VENV)/bin/kschedx capacity -f example:capacity --quiet -o html > build/capacity.html
 	chromium --headless --disable-gpu --disable-background-networking --disable-sync --hide-scrollbars \
 	  $(if $(filter 0,$(shell id -u)),--no-sandbox) --user-data-dir=build/chromium \
-	  --window-size=1280,1560 --screenshot=docs/capacity.png file://$(CURDIR)/build/capacity.html
+	  --window-size=1280,1510 --screenshot=docs/capacity.png file://$(CURDIR)/build/capacity.html
 
 # twine has an environment of its own: only a release needs it.
 dist: $(VENV)/.installed-dev

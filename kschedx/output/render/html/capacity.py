@@ -124,7 +124,7 @@ def _node(node: DrawnNode, max_segments: int) -> Markup:
     slots = room.resources[PODS]
     facts = [f"{slots.requested} of {slots.allocatable} pods", group_remark(room)]
     if room.largest_pod:
-        facts.insert(1, f"largest pod: {room.largest_pod.text}")
+        facts.insert(1, f"room for {room.largest_pod.words}")
     elif not room.closed_nodes:
         facts.insert(1, "no room")
     bars = (_bar(node, resource, max_segments) for resource in (CPU, MEMORY))
