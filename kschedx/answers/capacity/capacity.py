@@ -39,6 +39,7 @@ from kschedx.output.reports.capacity import (
     CapacityReport,
     DrawnNode,
     DrawnPod,
+    Preemptor,
 )
 from kschedx.replay.engine.scheduler import Ability
 from kschedx.rows.row import Label, Row, in_label_order
@@ -162,6 +163,7 @@ def _with_preemptor(
 ) -> CapacityReport:
     """Add the priority that preempts, unless the scheduler's preemption is not known."""
     snapshot = cluster.snapshot
+    preemptor: Preemptor | None
     if question.priority_class:
         preemptor = named_preemptor(question.priority_class, snapshot)
     else:
