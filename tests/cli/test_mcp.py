@@ -493,3 +493,12 @@ def test_drain_takes_a_selector_in_place_of_nodes() -> None:
     assert json.loads(selected[1])["answer"] == json.loads(named[1])["answer"]
     assert both == neither
     assert "give either nodes or a selector" in both[1]
+
+
+def test_capacity_names_the_largest_pod_of_each_pool_and_proves_it() -> None:
+    calls = [("capacity", {}), ("capacity", {"proof": "/groups/0/largestPod"})]
+
+    (_, answer), (_, proof) = answers("example:capacity", calls)
+
+    assert "Pool general (10 nodes): the largest pod has 800m cpu and 6Gi" in answer
+    assert json.loads(proof)["value"]["node"] == "general-1"

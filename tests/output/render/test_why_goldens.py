@@ -33,6 +33,7 @@ Golden = Callable[[str, str], None]
 FIXTURES = Path(__file__).parents[2] / "fixtures"
 EXAMPLES = ("devices", "pending", "spread", "volumes")
 SHOWN_IN_THE_DOCS = (
+    "capacity",
     "team",
     "waiting",
     "deadlock",
