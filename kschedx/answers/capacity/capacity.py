@@ -39,6 +39,7 @@ from kschedx.output.reports.capacity import (
     CapacityReport,
     DrawnNode,
     DrawnPod,
+    NamespaceRequests,
     Preemptor,
 )
 from kschedx.replay.engine.scheduler import Ability
@@ -57,6 +58,16 @@ class CapacityQuestion(Record):
     """Whether the report needs the pods of each node, for a page."""
 
 
+class _Room(Record, kw_only=True):
+    """The part of the report that needs all nodes and pods. `CapacityReport` has the fields."""
+
+    total: CapacityGroup | None = None
+    groups: tuple[CapacityGroup, ...] = ()
+    lowest_priority: int | None = None
+    rows: tuple[Row, ...] = ()
+    drawn_nodes: tuple[DrawnNode, ...] = ()
+
+
 def capacity(snapshot: Snapshot, question: CapacityQuestion, setup: Setup) -> CapacityReport:
     """Return the room in the cluster. Raises KschedxError if an option matches nothing."""
     require_namespace_read(snapshot, question.namespace)
@@ -72,27 +83,38 @@ def capacity(snapshot: Snapshot, question: CapacityQuestion, setup: Setup) -> Ca
         stored = snapshot.all(Pod).values()
         pods = [cluster.view(pod) for pod in stored if pod.spec.node_name and not pod.terminal]
     use_by_pod, use_rows = _measure_use(pods, snapshot, setup)
-    report = CapacityReport(
+    rows = [*setup.doubt_rows(snapshot), *use_rows, *_quota_rows(snapshot, namespace)]
+    namespaces: tuple[NamespaceRequests, ...] = ()
+    if namespace or not_checked or question.by == NAMESPACE:
+        listed = (pod for pod in pods if namespace in (None, pod.namespace))
+        namespaces = sum_by_namespace(listed, use_by_pod)
+        if question.selector:
+            rows.append(
+                Row(Label.NOTE, "the requests of a namespace count only the selected nodes")
+            )
+    preemptor = None
+    room = _Room()
+    if nodes and not not_checked:
+        preemptor = _choose_preemptor(question, cluster, setup)
+        room = _measure_room(nodes, cluster, question, preemptor, use_by_pod)
+        rows += (*_scheduler_rows(setup), *room.rows)
+    return CapacityReport(
         scheduler=setup.scheduler.name,
         version_assumed=setup.version_assumed,
         by=question.by,
         selector=question.selector,
-        lacks_pods=snapshot.coverage.may_lack_pods_anywhere or not snapshot.was_read(Pod),
         namespace=namespace or "",
         not_checked=not_checked,
+        total=room.total,
+        groups=room.groups,
+        preemptor=preemptor,
+        lowest_priority=room.lowest_priority,
+        namespaces=namespaces,
         quotas=list_quotas(snapshot, namespace),
-        rows=(*setup.doubt_rows(snapshot), *use_rows, *_quota_rows(snapshot, namespace)),
+        lacks_pods=snapshot.coverage.may_lack_pods_anywhere or not snapshot.was_read(Pod),
+        rows=in_label_order(rows),
+        drawn_nodes=room.drawn_nodes,
     )
-    if namespace or not_checked or question.by == NAMESPACE:
-        listed = (pod for pod in pods if namespace in (None, pod.namespace))
-        report = replace(report, namespaces=sum_by_namespace(listed, use_by_pod))
-        if question.selector:
-            row = Row(Label.NOTE, "the requests of a namespace count only the selected nodes")
-            report = replace(report, rows=(*report.rows, row))
-    if nodes and not not_checked:
-        report = _with_preemptor(report, question, cluster, setup)
-        report = _with_room(report, nodes, cluster, question, use_by_pod)
-    return replace(report, rows=in_label_order(report.rows))
 
 
 def describe_unknown_room(snapshot: Snapshot) -> str:
@@ -158,45 +180,44 @@ def _quota_rows(snapshot: Snapshot, namespace: str | None) -> Iterator[Row]:
         yield row if was_asked else row.as_detail()
 
 
-def _with_preemptor(
-    report: CapacityReport, question: CapacityQuestion, cluster: ClusterView, setup: Setup
-) -> CapacityReport:
-    """Add the priority that preempts, unless the scheduler's preemption is not known."""
-    snapshot = cluster.snapshot
-    preemptor: Preemptor | None
+def _choose_preemptor(
+    question: CapacityQuestion, cluster: ClusterView, setup: Setup
+) -> Preemptor | None:
+    """Return who preempts; None if no pod could evict another, or if queues decide that."""
+    if Ability.BATCH in setup.scheduler.abilities:
+        return None
     if question.priority_class:
-        preemptor = named_preemptor(question.priority_class, snapshot)
-    else:
-        preemptor = highest_preemptor(snapshot.all(Pod).values())
-        lowest = min(node.lowest_priority for node in cluster.nodes.values())
-        if preemptor is not None and preemptor.priority <= lowest:
-            preemptor = None  # it could evict nothing
-    rows = report.rows
-    if Ability.BATCH in setup.scheduler.abilities:  # its queues decide who is evicted
-        preemptor = None
-        rows += (Row(Label.UNSURE, f"queues and preemption of {report.scheduler} are not checked"),)
+        return named_preemptor(question.priority_class, cluster.snapshot)
+    preemptor = highest_preemptor(cluster.snapshot.all(Pod).values())
+    lowest = min(node.lowest_priority for node in cluster.nodes.values())
+    return preemptor if preemptor is not None and preemptor.priority > lowest else None
+
+
+def _scheduler_rows(setup: Setup) -> Iterator[Row]:
+    """Yield a doubt if the scheduler may have other rules than the default kube-scheduler."""
+    if Ability.BATCH in setup.scheduler.abilities:
+        yield Row(Label.UNSURE, f"queues and preemption of {setup.scheduler.name} are not checked")
     elif setup.request.configuration is not None:
         text = "it is not checked whether --scheduler-config turns off preemption or a filter"
-        rows += (Row(Label.UNSURE, text),)
-    return replace(report, preemptor=preemptor, rows=rows)
+        yield Row(Label.UNSURE, text)
 
 
-def _with_room(
-    report: CapacityReport,
+def _measure_room(
     nodes: Sequence[NodeView],
     cluster: ClusterView,
     question: CapacityQuestion,
+    preemptor: Preemptor | None,
     use_by_pod: Mapping[str, Amounts],
-) -> CapacityReport:
-    """Add the groups of the nodes."""
+) -> _Room:
+    """Group the nodes, and compute the room in each group."""
     snapshot = cluster.snapshot
     pod_priorities = {pod.priority for node in nodes for pod in node.pods}
     priorities = Priorities(
         default=default_priority(snapshot),
-        preemptor=report.preemptor.priority if report.preemptor else None,
+        preemptor=preemptor.priority if preemptor else None,
         lowest=min(pod_priorities) if len(pod_priorities) > 1 else None,
     )
-    rows = list(report.rows)
+    rows = []
     devices = _count_devices(snapshot)
     if devices is None:
         rows.append(Row(Label.UNSURE, "devices are not checked: no ResourceClaims were read"))
@@ -229,8 +250,7 @@ def _with_room(
         for group in groups:
             members = rooms_by_group[group.name]
             drawn_nodes += (_draw(room, group.name, priorities.lowest) for room in members)
-    return replace(
-        report,
+    return _Room(
         total=sum_up("", rooms),
         groups=() if question.by == NAMESPACE else tuple(groups),
         lowest_priority=priorities.lowest,
