@@ -99,17 +99,19 @@ def _write_problems(page: Page, problems: Iterable[Problem]) -> None:
 
 def _write_audit(page: Page, problems: Sequence[Problem]) -> None:
     """Write the problems of `check --all` as one list, in which only the worst have a card."""
-    for problem in problems[:_MAX_PROBLEMS_OF_AUDIT]:
-        _write_headline(page, problem, problem.message)
+    groups = list(group_similar_notes(problems))
+    for problem, *similar in groups[:_MAX_PROBLEMS_OF_AUDIT]:
+        message = summary_card([problem, *similar]).verdict if similar else problem.message
+        _write_headline(page, problem, message)
         if len(problem.objects) > 1:
             names = join_few_names([str(affected.object) for affected in problem.objects])
             page.write_prose(names, indent=_MIN_GUTTER + 2)
         if _has_card_in_audit(problem):
             write_below_verdict(page, shorten_to_one_screen(problem_card(problem), page.style))
             page.blank_line()
-    if omitted := len(problems[_MAX_PROBLEMS_OF_AUDIT:]):
+    if omitted := sum(map(len, groups[_MAX_PROBLEMS_OF_AUDIT:])):
         page.write_prose(f"and {omitted} more, which --details shows", style="quiet")
-    if omitted or (problems and not _has_card_in_audit(problems[-1])):
+    if omitted or (groups and not _has_card_in_audit(groups[-1][0])):
         page.blank_line()
 
 

@@ -97,13 +97,24 @@ def group_similar_notes(problems: Iterable[Problem]) -> Iterator[Sequence[Proble
         if problem.severity is Severity.NOTE and len(problem.objects) <= 1:
             risk_codes = (risk.code for risk in problem.assessment.risks)
             doubt_codes = (doubt.code for doubt in problem.assessment.doubts)
-            key = problem.rule, frozenset((*risk_codes, *doubt_codes)), problem.label
+            key = (
+                problem.rule,
+                frozenset((*risk_codes, *doubt_codes)),
+                _cause_without_names(problem),
+            )
         groups.setdefault(key, []).append(problem)
     for group in groups.values():
         if len(group) >= _MIN_NOTES_IN_SUMMARY:
             yield group
         else:
             yield from ([problem] for problem in group)
+
+
+def _cause_without_names(problem: Problem) -> str:
+    """Return the cause of a note without its own object, and without an example in brackets."""
+    words = problem.label.partition(" (")[0].split()
+    names = {text for each in problem.objects for text in (each.object.name, each.object.key)}
+    return " ".join(word for word in words if word.rstrip(":,") not in names)
 
 
 def summary_card(notes: Sequence[Problem]) -> Card:
