@@ -456,4 +456,4 @@ def test_higher_class_does_not_count_pods_of_the_same_workload_as_victims(run):
 
     report = json.loads(run([*NODES, *classes, *workloads], "preempt", "deploy/big", "-o", "json"))
 
-    assert report["higherPriority"]["priority"] == 7
+    assert report["higherPriority"]["priority"] == 10  # medium would outrank only its own pod
