@@ -68,8 +68,7 @@ def _fix_for_typo(goal: GoalSearch, owner: Owner, workload: Workload) -> Fix | N
     Return None if there is no such request, or if the pods are refused all the same.
     """
     earlier = goal.problem.template_before_change
-    # For a script, the search for corrections edits the commands and files themselves.
-    if earlier is None or owner != goal.owner or goal.script is not None:
+    if earlier is None or owner != goal.owner:
         return None
     pod = goal.typical_pod(owner)
     cuts = tuple(

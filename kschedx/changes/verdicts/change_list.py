@@ -4,7 +4,7 @@ It names fields, and never has a value. `detection/changed_objects.py` makes the
 """
 
 from collections import Counter
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from enum import StrEnum
 from typing import Final, Self
 
@@ -101,12 +101,15 @@ class ChangeTable(Record):
         """Return whether any line is shown. `details` stands for --details."""
         return bool(self.lines) if details else not self.is_detail
 
-    @property
-    def only_adds(self) -> bool:
-        """Whether no object is known to be deleted or altered."""
+    def says_more_than(self, named: Collection[ObjectName]) -> bool:
+        """Return whether an object is deleted, has users, or is altered and not among `named`."""
         changes = (line.change for line in self.lines)
-        actions = {each.action for each in changes}
-        return actions.isdisjoint({ChangeAction.DELETED, ChangeAction.UPDATED})
+        return any(
+            each.action is ChangeAction.DELETED
+            or each.users
+            or (each.action is ChangeAction.UPDATED and each.object not in named)
+            for each in changes
+        )
 
     @property
     def is_detail(self) -> bool:

@@ -64,16 +64,19 @@ def answer(record: Raw, folder: Path, *words: str) -> str:
 
 
 def _with_peer(document: Raw, record: Raw) -> Raw:
-    """Add an ended pod with the scenario's PriorityClass, if the recorded fix sets that class.
+    """Add an ended pod with the scenario's PriorityClass, so that the recorded fix is proposed.
 
-    kschedx proposes an existing class only if a peer of the workload uses it.
+    kschedx proposes the highest class if a peer of the workload uses it, and a new one if only
+    others do.
     """
-    if "items" not in document or PRIORITY not in " ".join(record.get("commands", ())):
+    commands = " ".join(record.get("commands", ()))
+    is_peer = PRIORITY in commands
+    if "items" not in document or not (is_peer or "create priorityclass" in commands):
         return document
     peer = {
         "apiVersion": "v1",
         "kind": "Pod",
-        "metadata": {"name": "peer", "namespace": record["id"]},
+        "metadata": {"name": "peer", "namespace": record["id"] if is_peer else "others"},
         "spec": {"priorityClassName": PRIORITY, "containers": [{"name": "main", "image": "peer"}]},
         "status": {"phase": "Failed"},
     }

@@ -69,8 +69,11 @@ def render_check(report: CheckReport, style: Style, *, verbose: bool = False) ->
         _write_audit(page, report.problems)
     else:
         _write_problems(page, report.problems)
-    leaves_room_for_fixes = not style.details and any(each.fixes for each in report.problems)
-    if shows_changes and not (leaves_room_for_fixes and card.change_table.only_adds):
+    # Fixes need the room more than a list that hardly adds to the findings.
+    fixed = {
+        each.object for problem in report.problems if problem.fixes for each in problem.objects
+    }
+    if shows_changes and (style.details or not fixed or card.change_table.says_more_than(fixed)):
         write_changes(page, card.change_table)
         page.blank_line()
     notes = notes_section(report, shows_everything=shows_everything)
