@@ -26,7 +26,8 @@ from kschedx.input.repository.builds import Build, Name, PlainFiles, Unrenderabl
 from kschedx.input.repository.charts import VALUES_FILE
 from kschedx.input.repository.clusters import shown_name
 from kschedx.input.repository.helm import HelmBuild
-from kschedx.input.repository.problems import ExcludedError
+from kschedx.input.repository.problems import ExcludedError, OutOfReachError
+from kschedx.input.repository.pruning import is_removed
 from kschedx.input.repository.rendering import BuildOutput, Renderer, Rendering
 from kschedx.input.repository.repository import RenderedRoot, Repository
 from kschedx.input.repository.switched_off import switched_off_templates
@@ -72,12 +73,29 @@ _MAX_TRIALS: Final = 100
 """How many changed files of a chart are tested one by one. The others are not checked."""
 
 
+def _removed_releases(
+    repository: Repository, roots: Sequence[RenderedRoot]
+) -> Iterator[SkippedInput]:
+    """Yield each HelmRelease that the change removes, and whose chart could not be read."""
+    found = {}
+    for root in roots:
+        for name, output in root.old.outputs.items() if root.old else ():
+            is_unread = name.kind == "HelmRelease" and isinstance(output.error, OutOfReachError)
+            if root.old and is_unread and is_removed(root.old, root.new, name):
+                source = root.old.builds[name].source
+                found[name] = replace(source, file=repository.display_path(source.file or ROOT))
+    why = "it is removed, and what its chart has deployed is not known"
+    for name, source in found.items():
+        yield SkippedInput(*name, source, why, "make sure that its objects may go")
+
+
 def unaccounted_files(
     repository: Repository, roots: Sequence[RenderedRoot], renderer: Renderer
 ) -> Iterator[SkippedInput]:
     """Yield each changed file that may be deployed, but that no build checks or reports."""
     if repository.base is None:
         return
+    yield from _removed_releases(repository, roots)
     renderings = [version for root in roots for version in (root.new, root.old) if version]
     # A build that failed may declare further builds, and those may deploy any file, even one
     # outside the folders that the user has named.

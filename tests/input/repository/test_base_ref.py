@@ -290,3 +290,25 @@ def test_a_chart_of_the_base_is_rendered_as_an_upgrade(condition):
 
     assert check(".", "--no-cluster", "--base-ref=HEAD").code == 1
     assert check(".", "--no-cluster").code == 0
+
+
+@needs_programs
+def test_a_removed_release_with_a_remote_chart_is_not_checked():
+    release = """
+apiVersion: helm.toolkit.fluxcd.io/v2
+kind: HelmRelease
+metadata: {name: board, namespace: ops}
+spec: {interval: 5m, chart: {spec: {chart: board, sourceRef: {kind: HelmRepository, name: far}}}}
+"""
+    settings = "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: a, namespace: ops}\n"
+    commit(
+        {
+            "ops/kustomization.yaml": "resources: [all.yaml]\n",
+            "ops/all.yaml": f"{settings}---{release}",
+        }
+    )
+    Path("ops/all.yaml").write_text(settings)
+
+    _, out, _ = check(*SINCE)
+
+    assert "HelmRelease ops/board is not checked: it is removed" in " ".join(out.split())
