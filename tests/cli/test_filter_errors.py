@@ -11,6 +11,7 @@ import pytest
 from kschedx.answers.pending.watch import watch
 from kschedx.cli.arguments.options import Display, Sources
 from kschedx.cli.main import run
+from kschedx.cli.sources.needs import Needs
 from kschedx.cli.sources.reading import read_cluster_and_setup
 from kschedx.model.cluster.views.node_view import NodeView
 from kschedx.replay.engine.plugin import CycleError
@@ -39,7 +40,7 @@ def failures(file: str, pod: str, node: str, views: Iterable[str] = VIEWS) -> li
     lines = (view.replace("POD", pod).replace("NODE", node) for view in views)
     failed = [line for line in lines if run([*line.split(), "-q", "-f", file]) == 4]
     watch(
-        *read_cluster_and_setup(Sources([file]), Display(quiet=True)),
+        *read_cluster_and_setup(Sources([file]), Display(quiet=True), Needs()),
         None,
         datetime(2026, 1, 1, tzinfo=UTC),
     )

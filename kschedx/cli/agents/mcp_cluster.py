@@ -9,6 +9,7 @@ from typing import Final, NamedTuple
 
 from kschedx.answers.question.setup import Setup
 from kschedx.base.record import replace
+from kschedx.cli.sources.needs import EventsToRead, Needs
 from kschedx.cli.sources.reading import apply_what_if_changes
 from kschedx.cli.sources.required_input import RequiredInput
 from kschedx.cli.sources.rereading import Rereader
@@ -101,13 +102,9 @@ class CachedCluster:
             namespace, target = scope
             namespace = namespace or self._namespace
             default = namespace or self._cluster.context_namespace or DEFAULT_NAMESPACE
-            snapshot, setup = self._cluster.read(
-                RequiredInput.PODS,
-                namespace,
-                target,
-                on_raw=self._raw.append,
-                other_namespaces=find_namespaces(default) if self._cluster.is_live else (),
-            )
+            others = find_namespaces(default) if self._cluster.is_live else ()
+            needs = Needs(RequiredInput.PODS, namespace, target, others, EventsToRead.ALL)
+            snapshot, setup = self._cluster.read(needs, self._raw.append)
             default_namespace = self._namespace or snapshot.context_namespace
             self._last_read = replace(snapshot, context_namespace=default_namespace), setup
             self._read_at = time.monotonic()

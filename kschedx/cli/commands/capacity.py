@@ -25,6 +25,7 @@ from kschedx.cli.arguments.options import (
 )
 from kschedx.cli.printing.progress import progress_bar
 from kschedx.cli.printing.writing import what_if_of, write_report
+from kschedx.cli.sources.needs import Needs
 from kschedx.cli.sources.reading import read_cluster_and_setup
 from kschedx.cli.sources.required_input import RequiredInput
 
@@ -82,14 +83,8 @@ def capacity(
       kschedx capacity -o html > capacity.html
       kschedx capacity -f example:capacity
     """
-    snapshot, setup = read_cluster_and_setup(
-        sources,
-        display,
-        namespace=namespace,
-        need=RequiredInput.PODS,
-        with_operators=False,
-        with_head_start=True,
-    )
+    needs = Needs(RequiredInput.PODS, namespace=namespace, head_start=True)
+    snapshot, setup = read_cluster_and_setup(sources, display, needs)
     from kschedx.answers.capacity.capacity import CapacityQuestion
     from kschedx.answers.capacity.capacity import capacity as build_report
     from kschedx.output.render.text.capacity import render_capacity

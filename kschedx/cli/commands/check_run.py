@@ -36,6 +36,7 @@ from kschedx.cli.arguments.options import (
 )
 from kschedx.cli.printing.progress import progress_bar
 from kschedx.cli.sources.live_cluster import LiveCluster
+from kschedx.cli.sources.needs import Needs
 from kschedx.cli.sources.reading import (
     file_progress_bar,
     max_bytes,
@@ -434,15 +435,14 @@ class CheckRun(Record, dict=True):
     @cached_property
     def _cluster(self) -> tuple[Snapshot, Setup]:
         """The real cluster, read live or from the files given with -f."""
-        return read_cluster_and_setup(
-            self.sources,
-            self.display,
-            self.autoscaler,
+        needs = Needs(
+            RequiredInput.CHANGE,
             namespace=self._namespace,
             other_namespaces=self._named_namespaces,
-            need=RequiredInput.CHANGE,
-            live=self._live,
             writes=True,
+        )
+        return read_cluster_and_setup(
+            self.sources, self.display, needs, self.autoscaler, live=self._live
         )
 
     def _cluster_for(
@@ -457,8 +457,9 @@ class CheckRun(Record, dict=True):
             return self._with_definitions(*self._cluster)
         display = self.display._replace(quiet=True, verbose=False) if quiet else self.display
         assumed = assumed_cluster(change, nodes or self.assumed_pool_size)
+        needs = Needs(namespace=self._namespace)
         snapshot, setup = read_cluster_and_setup(
-            self.sources, display, self.autoscaler, namespace=self._namespace, assumed=assumed
+            self.sources, display, needs, self.autoscaler, assumed=assumed
         )
         return self._with_definitions(snapshot, setup)
 

@@ -24,7 +24,8 @@ from kschedx.cli.arguments.options import (
 from kschedx.cli.printing.answer_writer import AnswerWriter
 from kschedx.cli.printing.writing import write_fix
 from kschedx.cli.sources.live_cluster import add_cluster_options
-from kschedx.cli.sources.reading import EventsToRead, read_cluster_and_setup
+from kschedx.cli.sources.needs import EventsToRead, Needs
+from kschedx.cli.sources.reading import read_cluster_and_setup
 
 
 @with_option_groups
@@ -81,9 +82,8 @@ def preempt(
     """
     if fix is not None and output is PageFormat.HTML:
         raise UsageError("options-contradict", "--fix cannot be used with -o html")
-    snapshot, setup = read_cluster_and_setup(
-        sources, display, namespace=namespace, events=EventsToRead.ASKED, preemptor=pod or ""
-    )
+    needs = Needs(namespace=namespace, events=EventsToRead.ASKED, preemptor=pod or "")
+    snapshot, setup = read_cluster_and_setup(sources, display, needs)
     # These imports are slow, and --help and usage errors do not need them.
     from kschedx.answers.preemption.preempt import preempt as build_report
     from kschedx.answers.preemption.question import PreemptQuestion

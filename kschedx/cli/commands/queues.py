@@ -17,6 +17,7 @@ from kschedx.cli.arguments.options import (
 from kschedx.cli.printing.progress import progress_bar
 from kschedx.cli.printing.writing import what_if_of, write_report
 from kschedx.cli.sources.live_cluster import add_cluster_options
+from kschedx.cli.sources.needs import Needs
 from kschedx.cli.sources.reading import read_cluster_and_setup
 from kschedx.cli.sources.required_input import RequiredInput, require_nodes
 
@@ -44,9 +45,8 @@ def queues(
     """
     # Files may have only Kueue's objects, so whether they need nodes is decided after reading them.
     need = RequiredInput.NOTHING if sources.filenames else RequiredInput.REPLAY
-    snapshot, setup = read_cluster_and_setup(
-        sources, display, namespace=namespace, need=need, with_operators=False
-    )
+    needs = Needs(need, namespace=namespace, operators=False)
+    snapshot, setup = read_cluster_and_setup(sources, display, needs)
     from kschedx.answers.pending.queues import queues as build_report
     from kschedx.model.api.kueue import ClusterQueue
     from kschedx.output.render.text.queues import render_queues

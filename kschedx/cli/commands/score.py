@@ -20,6 +20,7 @@ from kschedx.cli.arguments.options import (
 )
 from kschedx.cli.printing.progress import progress_bar
 from kschedx.cli.printing.writing import what_if_of, write_report
+from kschedx.cli.sources.needs import Needs
 from kschedx.cli.sources.reading import read_cluster_and_setup
 
 
@@ -43,9 +44,8 @@ def score(
       kschedx score prod/api-7
       kschedx score prod/api-7 --top 3 -f cluster.json
     """
-    snapshot, setup = read_cluster_and_setup(
-        sources, display, namespace=namespace, with_operators=False
-    )
+    needs = Needs(namespace=namespace, operators=False)
+    snapshot, setup = read_cluster_and_setup(sources, display, needs)
     from kschedx.answers.pending.score import score as build_report
     from kschedx.output.render.text.score import render_score
 

@@ -36,6 +36,7 @@ from kschedx.cli.printing.simulation_output import (
     parse_strictness,
     parse_timing,
 )
+from kschedx.cli.sources.needs import Needs
 from kschedx.cli.sources.reading import read_cluster_and_setup
 
 if TYPE_CHECKING:
@@ -152,13 +153,10 @@ def simulate_drain(
     report_output.validate(no_fixes=no_fixes)
     timeout_seconds = parse_duration_option(timeout) or 0
     timing = parse_timing(stop_seconds, start_seconds)
-    snapshot, setup = read_cluster_and_setup(
-        sources,
-        display,
-        autoscaler,
-        namespace=namespace,
-        expendable_classes=report_output.strictness.expendable_classes,
+    needs = Needs(
+        namespace=namespace, expendable_classes=report_output.strictness.expendable_classes
     )
+    snapshot, setup = read_cluster_and_setup(sources, display, needs, autoscaler)
     from kschedx.answers.nodes.drain import DrainPlan
     from kschedx.changes.scenarios.drain.kubectl import DrainOptions
     from kschedx.model.api.selectors import EVERYTHING, parse_selector_text

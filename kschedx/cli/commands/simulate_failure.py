@@ -32,6 +32,7 @@ from kschedx.cli.printing.simulation_output import (
     parse_strictness,
     parse_timing,
 )
+from kschedx.cli.sources.needs import Needs
 from kschedx.cli.sources.reading import read_cluster_and_setup
 
 if TYPE_CHECKING:
@@ -103,13 +104,10 @@ def simulate_failure(
     )
     report_output.validate(no_fixes=no_fixes)
     timing = parse_timing(stop_seconds, start_seconds)
-    snapshot, setup = read_cluster_and_setup(
-        sources,
-        display,
-        autoscaler,
-        namespace=namespace,
-        expendable_classes=report_output.strictness.expendable_classes,
+    needs = Needs(
+        namespace=namespace, expendable_classes=report_output.strictness.expendable_classes
     )
+    snapshot, setup = read_cluster_and_setup(sources, display, needs, autoscaler)
     from kschedx.answers.nodes import failure
     from kschedx.answers.nodes.each_node import CaseRunner
     from kschedx.cli.processes import map_in_processes

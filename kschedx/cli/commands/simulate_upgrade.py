@@ -47,6 +47,7 @@ from kschedx.cli.printing.simulation_output import (
     parse_timing,
 )
 from kschedx.cli.sources.live_cluster import LiveCluster
+from kschedx.cli.sources.needs import Needs
 from kschedx.cli.sources.reading import (
     file_progress_bar,
     max_bytes,
@@ -267,18 +268,15 @@ def simulate_upgrade(
     live = LiveCluster(sources)
     default_namespace = namespace or live.namespace
     manifests = _read_change(to, base, prune, default_namespace, sources=sources, display=display)
-    snapshot, setup = read_cluster_and_setup(
-        sources,
-        display,
-        autoscaler,
+    needs = Needs(
+        RequiredInput.CHANGE,
         namespace=namespace,
         target=target,
         other_namespaces=manifests.namespaces if manifests else (),
-        need=RequiredInput.CHANGE,
-        live=live,
         writes=bool(to),
         expendable_classes=report_output.strictness.expendable_classes,
     )
+    snapshot, setup = read_cluster_and_setup(sources, display, needs, autoscaler, live=live)
     from kschedx.answers.rollouts.upgrade import UpgradeOptions
     from kschedx.answers.rollouts.upgrade_list import simulate_all
     from kschedx.answers.rollouts.upgrade_target import simulate_change, writes_of_change
@@ -374,13 +372,8 @@ def _find_maximum(
 
     Write the report, and return the exit code.
     """
-    snapshot, setup = read_cluster_and_setup(
-        sources,
-        output.display,
-        autoscaler,
-        namespace=namespace,
-        expendable_classes=output.strictness.expendable_classes,
-    )
+    needs = Needs(namespace=namespace, expendable_classes=output.strictness.expendable_classes)
+    snapshot, setup = read_cluster_and_setup(sources, output.display, needs, autoscaler)
     from kschedx.answers.rollouts.maximum import find_maximum
     from kschedx.answers.rollouts.upgrade import UpgradeOptions
 
@@ -425,9 +418,8 @@ def _upgrade_nodes(
     selectors = list(map(parse_selector_text, upgrade.nodes))
     allocatable_changes = _parse_allocatable_changes(upgrade.allocatable or "")
     surge = None if upgrade.surge is None else _parse_surge(upgrade.surge)
-    snapshot, setup = read_cluster_and_setup(
-        sources, output.display, autoscaler, expendable_classes=output.strictness.expendable_classes
-    )
+    needs = Needs(expendable_classes=output.strictness.expendable_classes)
+    snapshot, setup = read_cluster_and_setup(sources, output.display, needs, autoscaler)
     matches = (name for selector in selectors for name in selected_nodes(snapshot, selector))
     node_names = tuple(dict.fromkeys(matches))
     cloud = upgrade.like.value if upgrade.like is not None else ""

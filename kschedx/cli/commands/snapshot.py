@@ -20,7 +20,8 @@ from kschedx.cli.arguments.options import (
 )
 from kschedx.cli.printing.progress import progress_bar
 from kschedx.cli.printing.writing import what_if_of, write_report
-from kschedx.cli.sources.reading import EventsToRead, read_cluster_and_setup
+from kschedx.cli.sources.needs import EventsToRead, Needs
+from kschedx.cli.sources.reading import read_cluster_and_setup
 from kschedx.cli.sources.required_input import RequiredInput
 
 STDOUT = "-"
@@ -90,15 +91,14 @@ def snapshot(
 
     if file != STDOUT:
         require_replaceable(Path(file), "snapshot")
-    cluster, setup = read_cluster_and_setup(
-        sources,
-        display,
+    needs = Needs(
+        RequiredInput.NOTHING,
         namespace=namespace[0] if namespace else None,
         other_namespaces=namespace or (),
-        need=RequiredInput.NOTHING,
         events=EventsToRead.ALL,
-        with_reactions=False,
+        reactions=False,
     )
+    cluster, setup = read_cluster_and_setup(sources, display, needs)
     from kschedx.answers.question.failed_reads import require_reads_for_any_question
     from kschedx.answers.take_snapshot import take_snapshot
     from kschedx.output.render.text.snapshot import render_snapshot

@@ -39,6 +39,7 @@ from kschedx.cli.printing.simulation_output import (
     parse_timing,
 )
 from kschedx.cli.sources.live_cluster import LiveCluster
+from kschedx.cli.sources.needs import Needs
 from kschedx.cli.sources.reading import (
     max_bytes,
     read_cluster_and_setup,
@@ -130,17 +131,14 @@ def try_commands(
         sources = sources._replace(context=script.context, kubeconfig=script.kubeconfig)
     _drop_script_from_arguments()
     live = LiveCluster(sources)
-    snapshot, setup = read_cluster_and_setup(
-        sources,
-        display,
-        autoscaler,
+    needs = Needs(
+        RequiredInput.CHANGE,
         namespace=namespace,
         other_namespaces=script.namespaces(namespace or live.namespace or "default"),
-        need=RequiredInput.CHANGE,
-        live=live,
         writes=True,
         expendable_classes=report_output.strictness.expendable_classes,
     )
+    snapshot, setup = read_cluster_and_setup(sources, display, needs, autoscaler, live=live)
     from kschedx.answers.any_change.written_objects import requests_of_script
     from kschedx.base.record import replace
 

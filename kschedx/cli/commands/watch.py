@@ -23,7 +23,7 @@ from kschedx.cli.arguments.options import (
     with_option_groups,
 )
 from kschedx.cli.printing.progress import progress_bar
-from kschedx.cli.sources.reading import EventsToRead
+from kschedx.cli.sources.needs import EventsToRead, Needs
 from kschedx.cli.sources.rereading import Rereader
 
 if TYPE_CHECKING:
@@ -116,7 +116,7 @@ class _Watcher:
 
         if self._report is None or self._cluster.may_have_changed:
             now = datetime.now(UTC)  # noqa: TID251 - this layer may ask the clock
-            snapshot, setup = self._cluster.read(events=EventsToRead.ASKED)
+            snapshot, setup = self._cluster.read(Needs(events=EventsToRead.ASKED))
             require_reads_of_workloads(snapshot)
             with progress_bar(sys.stderr, "explaining", quiet=quiet):
                 report = build_report(snapshot, setup, self._namespace, now, map_in_processes)

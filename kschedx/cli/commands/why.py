@@ -27,7 +27,8 @@ from kschedx.cli.arguments.options import (
 from kschedx.cli.printing.answer_writer import AnswerWriter
 from kschedx.cli.printing.writing import write_fix
 from kschedx.cli.sources.live_cluster import add_cluster_options
-from kschedx.cli.sources.reading import EventsToRead, read_cluster_and_setup
+from kschedx.cli.sources.needs import EventsToRead, Needs
+from kschedx.cli.sources.reading import read_cluster_and_setup
 from kschedx.cli.sources.required_input import RequiredInput
 
 if TYPE_CHECKING:
@@ -119,18 +120,16 @@ def why(
     if fix is not None and output is PageFormat.HTML:
         raise UsageError("options-contradict", "--fix cannot be used with -o html")
     namespace = None if all_namespaces else namespace
-    snapshot, setup = read_cluster_and_setup(
-        sources,
-        display,
-        autoscaler,
+    needs = Needs(
+        RequiredInput.PODS,
         namespace=namespace,
         target=None if is_all_pods else target,
-        need=RequiredInput.PODS,
         events=EventsToRead.ASKED,
-        with_head_start=True,
+        head_start=True,
         takes_excerpts=True,
         takes_cut_off=not exit_code,
     )
+    snapshot, setup = read_cluster_and_setup(sources, display, needs, autoscaler)
     from kschedx.answers.pending.why import WhyQuestion
     from kschedx.answers.pending.why import why as build_report
     from kschedx.answers.question.failed_reads import require_reads_for_all_clear

@@ -9,7 +9,7 @@ arrive.
 import math
 import re
 import sys
-from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import closing, contextmanager, nullcontext, suppress
 from functools import cache, cached_property, partial
 from importlib import import_module
@@ -25,6 +25,8 @@ from kschedx.cli.arguments.options import (
     parse_duration_option,
 )
 from kschedx.cli.printing.progress import hidden_progress, progress_bar
+from kschedx.cli.sources.needs import Needs
+from kschedx.cli.sources.required_input import required_kinds
 
 if TYPE_CHECKING:
     from kschedx.cli.sources.asking import FindRequests
@@ -33,7 +35,6 @@ if TYPE_CHECKING:
     from kschedx.input.live.link_ends import LinkEndReader
     from kschedx.input.live.lister import PodListener
     from kschedx.input.live.metrics import MetricsReader
-    from kschedx.model.api.meta import Object
     from kschedx.model.api.pod import Pod
     from kschedx.model.cluster.views.cluster_view import ClusterView, ViewBuilder
     from kschedx.model.snapshot.snapshot import Snapshot
@@ -82,33 +83,18 @@ class LiveCluster:
             version, _ = Lister(cluster).version()
         return version
 
-    def read(
-        self,
-        display: Display,
-        essential: Collection[type[Object]],
-        namespaces: Sequence[str],
-        events: tuple[str | None, str | None, bool, str] | None = None,
-        *,
-        with_operators: bool = True,
-        listener: PodListener | None = None,
-    ) -> Snapshot:
+    def read(self, display: Display, needs: Needs, listener: PodListener | None = None) -> Snapshot:
         """Read the cluster into a snapshot, with a progress bar on stderr.
 
-        Raises KschedxError if a kind in `essential` cannot be read. If the user may not list all
-        pods, only the given `namespaces` are read.
-
-        `events` selects the Events to read, by the fields of an `EventScope`: (namespace, target,
-        everything, preemptor). None reads no Events. `with_operators` also reads the custom
-        resources of operators. A `listener` gets the pods while they arrive.
+        Raises KschedxError if a required kind cannot be read. A `listener` gets the pods while they
+        arrive.
         """
         from kschedx.base.record import replace
         from kschedx.input.live.cloud_names import cloud_names
-        from kschedx.input.live.nearby import EventScope
         from kschedx.input.live.read import read_cluster
         from kschedx.input.live.served_api import LiveApi
 
-        event_scope = None if events is None else EventScope(*events)
-        asked_namespace = None if event_scope is None else event_scope.namespace
+        default_namespace = needs.namespace or self.namespace or "default"
         with hidden_progress():  # a credentials plugin may prompt
             cluster = self.access.connect()
         try:
@@ -119,12 +105,12 @@ class LiveCluster:
             with bar as progress, background_import:
                 snapshot = read_cluster(
                     cluster,
-                    essential=essential,
-                    namespaces=namespaces,
-                    default_namespace=asked_namespace or self.namespace or "default",
+                    essential=required_kinds(needs.required),
+                    namespaces=needs.fallback_namespaces(default_namespace),
+                    default_namespace=default_namespace,
                     progress=progress,
-                    events=event_scope,
-                    with_operators=with_operators,
+                    events=needs.event_scope,
+                    with_operators=needs.reads_operators,
                     listener=listener,
                     api_of=partial(LiveApi, self.access.connect),
                 )

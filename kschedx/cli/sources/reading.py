@@ -8,7 +8,6 @@ or remove some, and `--add-nodes general=2` adds nodes to a pool.
 Most imports are inside the functions, so that importing a command stays fast.
 """
 
-import enum
 import math
 import re
 import stat
@@ -25,10 +24,9 @@ from kschedx.cli import garbage_collection
 from kschedx.cli.arguments.options import AutoscalerOptions, Display, Sources
 from kschedx.cli.printing.progress import hidden_progress, progress_bar
 from kschedx.cli.sources.live_cluster import EarlyViewBuilder, LiveCluster
+from kschedx.cli.sources.needs import EventsToRead, Needs
 from kschedx.cli.sources.required_input import (
-    RequiredInput,
     require_whole_objects,
-    required_kinds,
     with_required_kinds,
     with_required_nodes,
 )
@@ -45,38 +43,14 @@ if TYPE_CHECKING:
     from kschedx.replay.schedulers.choice import SchedulerChoice
 
 
-class EventsToRead(enum.Enum):
-    """Selects the Pending pods whose Events a command reads from a live cluster.
-
-    Listing Events puts load on etcd, so each command reads only those that it needs.
-    """
-
-    NONE = enum.auto()
-    ASKED = enum.auto()
-    """Read Events only for the pods in the namespace or workload that the user asks about."""
-    ALL = enum.auto()
-
-
 def read_cluster_and_setup(
     sources: Sources,
     display: Display,
+    needs: Needs,
     autoscaler: AutoscalerOptions | None = None,
     *,
-    namespace: str | None = None,
-    target: str | None = None,
-    other_namespaces: Sequence[str] = (),
-    need: RequiredInput = RequiredInput.REPLAY,
-    events: EventsToRead = EventsToRead.NONE,
     live: LiveCluster | None = None,
-    with_operators: bool = True,
-    with_head_start: bool = False,
-    takes_excerpts: bool = False,
-    takes_cut_off: bool = False,
-    with_reactions: bool = True,
-    preemptor: str = "",
-    writes: bool = False,
     assumed: Snapshot | None = None,
-    expendable_classes: Iterable[str] = (),
     on_raw: Callable[[Snapshot], None] = lambda _: None,
 ) -> tuple[Snapshot, Setup]:
     """Read the cluster and set up its schedulers. Print the snapshot's notes to stderr.
@@ -84,26 +58,10 @@ def read_cluster_and_setup(
     Args:
         sources: The options that select the files or the cluster, and the scheduler.
         display: The options that control notes and progress bars.
+        needs: What the command needs of the cluster.
         autoscaler: The options for simulated autoscalers; None for their defaults.
-        namespace: The namespace that the user asks about.
-        target: The object that the user asks about, such as "deploy/web".
-        other_namespaces: Those that a script or manifests name. They are read too, if the user may
-            not read the whole cluster.
-        need: The objects that must be readable.
-        events: The Events to read from a live cluster.
         live: A live cluster that is already selected, to reuse.
-        with_operators: Whether to read the custom resources of operators from a live cluster.
-            With `RequiredInput.PODS` this is ignored: they are read if `target` is such a resource.
-        with_head_start: Whether to index the pods of a live cluster while they still arrive.
-        takes_excerpts: Whether to accept objects of which some fields are unknown, such as those
-            from the pasted output of `kubectl get pods`.
-        takes_cut_off: Whether a file of -f that lacks its end gets a warning, and is not refused.
-        with_reactions: Whether to simulate how controllers react to --with and --without.
-        preemptor: The target of `kschedx preempt`, so that the Events of its victims can be read.
-        writes: Whether the command simulates applying manifests. These may be of any kind, so the
-            files' objects of kinds that kschedx has no type for are kept for comparison.
         assumed: An invented cluster to use instead of reading one, for --no-cluster.
-        expendable_classes: The PriorityClasses that --accept makes expendable.
         on_raw: Called with the snapshot before defaults and admission are applied, which is what
             `apply_what_if_changes` needs.
 
@@ -114,13 +72,13 @@ def read_cluster_and_setup(
     from kschedx.input.files.load import read_files
     from kschedx.model.api.pod import Pod
     from kschedx.model.cluster.workloads.expendable import with_expendable_classes
-    from kschedx.model.snapshot.kinds import OPERATOR_KINDS, find_kind, parse_object_name
+    from kschedx.model.snapshot.kinds import parse_object_name
     from kschedx.replay.apiserver.with_without import apply_with_without
 
     live = live or LiveCluster(sources)
     added_files = _added_files(sources)
     scheduler_choice = _scheduler_choice(sources)
-    default_namespace = namespace or live.namespace or "default"
+    default_namespace = needs.namespace or live.namespace or "default"
     without = [parse_object_name(text, default_namespace) for text in sources.without or ()]
     node_requests = _parse_node_requests(sources.add_nodes or ())
     size_limit = max_bytes(sources)
@@ -135,43 +93,26 @@ def read_cluster_and_setup(
                 sources.filenames,
                 complete=sources.complete,
                 max_bytes=size_limit,
-                namespace=namespace,
+                namespace=needs.namespace,
                 on_read=on_read,
-                keeps_unread=writes,
-                with_link_ends=writes or events is EventsToRead.ALL,
-                takes_cut_off=takes_cut_off,
+                keeps_unread=needs.writes,
+                with_link_ends=needs.writes or needs.events is EventsToRead.ALL,
+                takes_cut_off=needs.takes_cut_off,
             )
     else:
-        # A user who may not list all pods can still get an answer from a single namespace, unless
-        # the scheduler has to be replayed.
-        named = (*_candidate_namespaces(target, default_namespace), *other_namespaces)
-        fallback_namespaces = () if need is RequiredInput.REPLAY else tuple(dict.fromkeys(named))
-        # Each value has the fields of an `EventScope`: namespace, target, everything, preemptor.
-        event_scopes = {
-            EventsToRead.ASKED: (namespace, target, False, preemptor),
-            EventsToRead.ALL: (namespace, target, True, preemptor),
-        }
-        if need is RequiredInput.PODS:
-            with_operators = find_kind((target or "").partition("/")[0]) in OPERATOR_KINDS
-        base = live.read(
-            display,
-            required_kinds(need),
-            fallback_namespaces,
-            event_scopes.get(events),
-            with_operators=with_operators,
-            listener=head_start if with_head_start else None,
-        )
-    base = with_expendable_classes(with_required_kinds(base, need), expendable_classes)
+        base = live.read(display, needs, head_start if needs.head_start else None)
+    base = with_required_kinds(base, needs.required)
+    base = with_expendable_classes(base, needs.expendable_classes)
 
     # `base` is the cluster as it was read, and `what_if` is that after --with and --without.
     with file_progress_bar(added_files, display) as on_read:
         what_if = apply_with_without(
             base, added_files, without, size_limit, on_read, namespace=default_namespace
         )
-    if not takes_excerpts:
+    if not needs.takes_excerpts:
         require_whole_objects(what_if)
     on_raw(what_if)
-    what_if = with_required_nodes(what_if, need, sources)
+    what_if = with_required_nodes(what_if, needs.required, sources)
     removed_pods = [base.get(Pod, key) for kind, key in without if kind is Pod]
     with progress_bar(sys.stderr, "applying defaults", quiet=display.quiet):
         snapshot, setup = _apply_defaults_and_set_up(
@@ -192,7 +133,7 @@ def read_cluster_and_setup(
     )
     if autoscaler is not None:
         setup = replace(setup, autoscaler=_autoscaler_settings(autoscaler))
-    if with_reactions and (added_files or without):
+    if needs.reactions and (added_files or without):
         with progress_bar(sys.stderr, "applying --with and --without", quiet=display.quiet):
             snapshot, setup = _simulate_reactions(base, what_if, snapshot, setup)
 
@@ -359,21 +300,6 @@ def _apply_defaults_and_set_up(
         other_kube_schedulers=tuple(kube_based_scheduler_names(snapshot)),
     )
     return snapshot, set_up(request, snapshot.version)
-
-
-def _candidate_namespaces(target: str | None, default: str) -> tuple[str, ...]:
-    """Return the namespaces that may contain the target, the most likely first.
-
-    For example, "jobs/x" is a Job in the default namespace or a pod in the namespace "jobs".
-    """
-    from kschedx.model.snapshot.kinds import find_kind
-
-    match (target or "").split("/"):
-        case [_, namespace, _]:  # KIND/NAMESPACE/NAME
-            return (namespace,)
-        case [first, _]:  # KIND/NAME or NAMESPACE/POD
-            return tuple(dict.fromkeys((default, first))) if find_kind(first) else (first,)
-    return (default,)
 
 
 @contextmanager

@@ -13,8 +13,8 @@ from kschedx.base.errors import KschedxError, UsageError
 from kschedx.cli import garbage_collection
 from kschedx.cli.arguments.options import AutoscalerOptions, Display, ServerQueryOptions, Sources
 from kschedx.cli.sources.live_cluster import LiveCluster
-from kschedx.cli.sources.reading import EventsToRead, read_cluster_and_setup
-from kschedx.cli.sources.required_input import RequiredInput
+from kschedx.cli.sources.needs import Needs
+from kschedx.cli.sources.reading import read_cluster_and_setup
 
 if TYPE_CHECKING:
     from kschedx.answers.question.setup import Setup
@@ -92,18 +92,9 @@ class Rereader:
         return self.is_live or self._states_at_last_read != self._file_states()
 
     def read(
-        self,
-        need: RequiredInput = RequiredInput.REPLAY,
-        namespace: str | None = None,
-        target: str | None = None,
-        events: EventsToRead = EventsToRead.ALL,
-        on_raw: Callable[[Snapshot], None] = lambda _: None,
-        *,
-        other_namespaces: Sequence[str] = (),
+        self, needs: Needs, on_raw: Callable[[Snapshot], None] = lambda _: None
     ) -> tuple[Snapshot, Setup]:
-        """Read the cluster again, and return its snapshot and the scheduler setup.
-
-        The parameters are those of `kschedx.cli.sources.reading.read_cluster_and_setup`.
+        """Read the cluster again, as `read_cluster_and_setup` does.
 
         The snapshot's notes are printed only on the first read. Callers should drop the previous
         snapshot first, so that its memory can be freed. Raises KschedxError if the input cannot be
@@ -113,16 +104,7 @@ class Rereader:
         # Taken before the read, so that a file that changes meanwhile is read again next time.
         states = self._file_states()
         snapshot, setup = read_cluster_and_setup(
-            self.sources,
-            self._display,
-            self._autoscaler,
-            namespace=namespace,
-            target=target,
-            other_namespaces=other_namespaces,
-            need=need,
-            events=events,
-            live=self._cluster,
-            on_raw=on_raw,
+            self.sources, self._display, needs, self._autoscaler, live=self._cluster, on_raw=on_raw
         )
         self._states_at_last_read = states
         self.source = setup.source
