@@ -191,8 +191,10 @@ def describe_object_state(item: Object, pods: Sequence[Pod], cluster: ClusterVie
         disruptions = format_count(item.status.disruptions_allowed, "disruption")
         return f"it covers {describe_covered_pods(pods)}, and allows {disruptions}"
     if isinstance(item, Node):
-        state = describe_node_obstacle(item, cluster) or f"has {format_count(count, 'pod')}"
-        return f"it {state}"
+        if obstacle := describe_node_obstacle(item, cluster):
+            return f"it {obstacle}"
+        suffix = " of those that were read" if cluster.snapshot.coverage.lacks_pods else ""
+        return f"it has {format_count(count, 'pod')}{suffix}"
     return inflect(count, "its only pod runs", f"all its {count} pods run")
 
 

@@ -241,11 +241,12 @@ def no_pending_pod_steps(diagnosis: NoPendingPod, evidence: Evidence) -> Iterato
     else:
         pods = progress.active_pods(subject_of(evidence).pods)
         node = pods[0].spec.node_name if pods else ""
-    # A drain can be simulated only if the input omits no fields.
+    # A drain can be simulated only if the input omits no fields and has the whole cluster.
     if (
         node
         and isinstance(item, Node | PodDisruptionBudget)
         and not evidence.snapshot.coverage.has_excerpts
+        and not evidence.snapshot.lacks_rest_of_cluster
     ):
         command = kschedx("simulate-drain", node, options=["--ignore-daemonsets"])
         yield reading_step(f"See what a drain of {node} would do", command)
