@@ -113,6 +113,73 @@ def test_tainted_nodes_count_only_if_the_group_has_no_others(ask: Ask) -> None:
     assert alone["tolerations"] == ["team=data:NoSchedule"]
 
 
+@pytest.mark.parametrize(
+    ("empty", "state"),
+    [
+        (node("b", unschedulable=True), "is nearly full"),
+        (node("b", taints=[{"key": "team", "effect": "NoSchedule"}]), "is nearly full"),
+        (node("b"), "has room"),
+    ],
+)
+def test_only_usable_nodes_keep_a_pool_from_being_nearly_full(
+    ask: Ask, empty: Raw, state: str
+) -> None:
+    assert ask([node("a"), empty, pod("x", "a", "3800m")]).startswith(f"Pool a {state}:")
+
+
+def in_namespace(name: str, item: Raw) -> Raw:
+    return item | {"metadata": item["metadata"] | {"namespace": name}}
+
+
+@pytest.mark.parametrize(
+    ("namespace", "complete", "is_unsure"),
+    [("shop", False, True), ("shop", True, False), ("other", False, False)],
+)
+def test_a_file_with_the_pods_of_one_namespace_may_lack_others(
+    ask: Ask, namespace: str, complete: bool, is_unsure: bool
+) -> None:
+    objects = [node("a"), pod("x", "a", "1"), in_namespace(namespace, pod("y", "a", "1"))]
+
+    assert ("only pods of namespace shop" in ask(objects, complete=complete)) == is_unsure
+
+
+@pytest.mark.parametrize(
+    ("options", "start"),
+    [
+        ("-n shop", "Namespace shop requests 1750m cpu and no memory, for 1 pod."),
+        (
+            "-n shop -l pool=a",
+            "Namespace shop requests 1750m cpu and no memory, for 1 pod on the",
+        ),
+        ("-n shop -l pool=b", "No pod of namespace shop was found on the selected nodes."),
+        ("--by namespace", "Of 2 namespaces, shop comes first by cpu: it requests 1750m cpu"),
+    ],
+)
+def test_the_sentence_on_a_namespace_says_what_it_counts(
+    ask: Ask, options: str, start: str
+) -> None:
+    nodes = [node("a"), node("b", pool="b")]
+    pods = [pod("x", "a", "1750m", "0"), in_namespace("other", pod("y", "b", "1"))]
+
+    assert checked(ask(nodes + pods, *options.split(), "-o", "json"))["message"].startswith(start)
+
+
+def test_a_namespace_does_not_look_empty_if_no_pods_were_read(ask: Ask) -> None:
+    text = ask([node("a")], "-n", "shop", complete=False)
+
+    assert text.startswith("The input may lack the pods of namespace shop.")
+
+
+def test_the_notes_on_a_namespace_name_its_pending_pods_and_its_lack_of_quotas(ask: Ask) -> None:
+    objects = [node("a"), pod("x", "", "6"), in_namespace("other", pod("y", "", "6"))]
+
+    assert checked(ask(objects, "-n", "shop", "-o", "json"))["notes"] == [
+        "no ResourceQuota limits namespace shop",
+        "namespace shop also has 1 Pending pod, with 6 cpu and 1Gi memory",
+        "1 Pending pod elsewhere is not counted",
+    ]
+
+
 def test_the_room_of_a_nominated_pod_is_not_free(ask: Ask) -> None:
     nominated = pod("x", "", "3") | {"status": {"phase": "Pending", "nominatedNodeName": "a"}}
 
@@ -234,4 +301,4 @@ def test_why_shows_the_bars_and_largest_pods_of_a_node(capsys: pytest.CaptureFix
     run(["why", "node/general-2", *EXAMPLE])
 
     text = " ".join(capsys.readouterr().out.split())
-    assert "█░░ 3600m of 4 cpu requested: shop/web-2 (1500m), shop/checkout-2 (1100m)" in text
+    assert "█░░ 3600m of 4000m cpu requested: shop/web-2 (1500m), shop/checkout-2 (1100m)" in text

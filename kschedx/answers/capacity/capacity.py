@@ -83,21 +83,23 @@ def capacity(snapshot: Snapshot, question: CapacityQuestion, setup: Setup) -> Ca
         stored = snapshot.all(Pod).values()
         pods = [cluster.view(pod) for pod in stored if pod.spec.node_name and not pod.terminal]
     use_by_pod, use_rows = _measure_use(pods, snapshot, setup)
-    rows = [*setup.doubt_rows(snapshot), *use_rows, *_quota_rows(snapshot, namespace)]
+    quotas = list_quotas(snapshot, namespace)
+    rows = [
+        *setup.doubt_rows(snapshot),
+        *use_rows,
+        *_quota_rows(snapshot, namespace, has_quotas=bool(quotas)),
+        *_pending_rows(cluster, namespace, has_quotas=bool(quotas)),
+    ]
     namespaces: tuple[NamespaceRequests, ...] = ()
     if namespace or not_checked or question.by == NAMESPACE:
         listed = (pod for pod in pods if namespace in (None, pod.namespace))
         namespaces = sum_by_namespace(listed, use_by_pod)
-        if question.selector:
-            rows.append(
-                Row(Label.NOTE, "the requests of a namespace count only the selected nodes")
-            )
     preemptor = None
     room = _Room()
     if nodes and not not_checked:
         preemptor = _choose_preemptor(question, cluster, setup)
         room = _measure_room(nodes, cluster, question, preemptor, use_by_pod)
-        rows += (*_scheduler_rows(setup), *room.rows)
+        rows += (*_scheduler_rows(setup), *_sole_namespace_rows(snapshot), *room.rows)
     return CapacityReport(
         scheduler=setup.scheduler.name,
         version_assumed=setup.version_assumed,
@@ -110,7 +112,7 @@ def capacity(snapshot: Snapshot, question: CapacityQuestion, setup: Setup) -> Ca
         preemptor=preemptor,
         lowest_priority=room.lowest_priority,
         namespaces=namespaces,
-        quotas=list_quotas(snapshot, namespace),
+        quotas=quotas,
         lacks_pods=snapshot.coverage.may_lack_pods_anywhere or not snapshot.was_read(Pod),
         rows=in_label_order(rows),
         drawn_nodes=room.drawn_nodes,
@@ -133,7 +135,15 @@ def _select_nodes(cluster: ClusterView, question: CapacityQuestion) -> list[Node
     selector = parse_selector_text(question.selector)
     nodes = [view for view in cluster.nodes.values() if selector.matches(view.node.labels)]
     if question.selector and not nodes:
-        raise KschedxError("not-found", f"no node that was read matches {question.selector}")
+        if not cluster.nodes and not cluster.snapshot.was_read(Node):
+            raise KschedxError(
+                "no-nodes", "-l selects nodes, and the nodes were not read", hint="leave out -l"
+            )
+        raise KschedxError(
+            "not-found",
+            f"no node that was read matches {question.selector}",
+            hint="kubectl get nodes --show-labels lists their labels",
+        )
     is_label = question.by not in GROUPINGS
     if is_label and nodes and not any(question.by in view.node.labels for view in nodes):
         raise UsageError(
@@ -167,17 +177,52 @@ def _measure_use(
         if cpu is not None and memory is not None:
             use_by_pod[pod.key] = {CPU: cpu, MEMORY: memory}
     unmeasured = len(pods) - len(use_by_pod)
-    if use_by_pod and unmeasured:
+    if pods and not use_by_pod:
+        return {}, [Row(Label.NOTE, "use is not checked: no pod has metrics")]
+    if unmeasured:
         text = f"the use leaves out {unmeasured} of {len(pods)} pods, for lack of metrics"
         return use_by_pod, [Row(Label.NOTE, text)]
     return use_by_pod, []
 
 
-def _quota_rows(snapshot: Snapshot, namespace: str | None) -> Iterator[Row]:
+def _quota_rows(snapshot: Snapshot, namespace: str | None, *, has_quotas: bool) -> Iterator[Row]:
     if not snapshot.was_read(ResourceQuota):
         row = Row(Label.NOTE, "quotas are not checked: no ResourceQuotas were read")
         was_asked = namespace or snapshot.coverage.is_unreadable(ResourceQuota.kind_name)
         yield row if was_asked else row.as_detail()
+    elif (
+        namespace
+        and not has_quotas
+        and snapshot.coverage.was_read(ResourceQuota.kind_name, namespace)
+    ):
+        yield Row(Label.NOTE, f"no ResourceQuota limits namespace {namespace}")
+
+
+def _pending_rows(
+    cluster: ClusterView, namespace: str | None, *, has_quotas: bool
+) -> Iterator[Row]:
+    """Yield the notes on the pods without a node, which the sums leave out."""
+    own = [pod for pod in cluster.waiting.values() if pod.namespace == namespace]
+    if own:
+        (sums,) = sum_by_namespace(own, {})
+        pods = format_count(len(own), "Pending pod")
+        text = f"namespace {namespace} also has {pods}, with {sums.words}"
+        yield Row(Label.NOTE, f"{text}; quotas count Pending pods too" if has_quotas else text)
+    # Nominated pods have a note of their own.
+    others = (pod for pod in cluster.waiting.values() if pod.namespace != namespace)
+    if count := sum(not pod.is_nominated for pod in others):
+        pods = format_count(count, "Pending pod") + (" elsewhere" if namespace else "")
+        yield Row(Label.NOTE, f"{pods} {inflect(count, 'is', 'are')} not counted")
+
+
+def _sole_namespace_rows(snapshot: Snapshot) -> Iterator[Row]:
+    """Yield a doubt if a file looks like the output of `kubectl get pods` without -A."""
+    if snapshot.coverage.is_of_whole_cluster:
+        return
+    namespaces = {pod.namespace for pod in (snapshot.before_changes or snapshot).all(Pod).values()}
+    if len(namespaces) == 1:
+        text = f"the input has only pods of namespace {namespaces.pop()}; others would take room"
+        yield Row(Label.UNSURE, text)
 
 
 def _choose_preemptor(
@@ -221,9 +266,6 @@ def _measure_room(
     devices = _count_devices(snapshot)
     if devices is None:
         rows.append(Row(Label.UNSURE, "devices are not checked: no ResourceClaims were read"))
-    if waiting := sum(not pod.is_nominated for pod in cluster.waiting.values()):
-        verb = inflect(waiting, "is", "are")
-        rows.append(Row(Label.NOTE, f"{format_count(waiting, 'Pending pod')} {verb} not counted"))
     if any(node.name in cluster.nominated_pods for node in nodes):
         rows.append(Row(Label.NOTE, "the largest pods leave the room of nominated pods free"))
     rooms = [

@@ -152,11 +152,26 @@ def sum_up(name: str, nodes: Sequence[NodeRoom]) -> CapacityGroup:
         tolerations=tuple(sorted(tolerations)),
         otherwise_tainted=len(open_nodes) - len(usable),
         usable_cpu_milli=sum(max(0, node.view.free(CPU)) for node in usable),
+        usable_percent=_fullest_percent(usable),
         largest_pod=min(pods, key=_most_cpu_first, default=None),
         pod_with_most_memory=min(pods, key=_most_memory_first, default=None),
         with_preemption=min(preempting_pods, key=_most_cpu_first, default=None),
         no_room="" if pods else _describe_lack_of_room(nodes, open_nodes, usable),
     )
+
+
+def _fullest_percent(nodes: Sequence[NodeRoom]) -> int:
+    """Return the highest of the requested shares of the nodes' cpu, memory and pod slots."""
+
+    def percent(resource: str) -> int:
+        allocatable = sum(node.view.allocatable.get(resource, 0) for node in nodes)
+        requested = sum(
+            len(node.view.pods) if resource == PODS else node.view.requested.get(resource, 0)
+            for node in nodes
+        )
+        return 100 * requested // allocatable if allocatable > 0 else 0
+
+    return max(map(percent, (CPU, MEMORY, PODS)))
 
 
 def _most_cpu_first(pod: LargestPod) -> tuple[int, int, str]:

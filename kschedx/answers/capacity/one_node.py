@@ -28,6 +28,8 @@ def node_usage_rows(name: str, cluster: ClusterView) -> Iterator[Row]:
 def _usage_row(node: NodeView, resource: str) -> Row:
     usage = Usage(node.requested[resource], node.allocatable.get(resource, 0))
     requested, allocatable = format_amounts(resource, usage.used, usage.total)
+    if resource == CPU and (usage.used % 1000 or usage.total % 1000):
+        requested, allocatable = f"{usage.used}m", f"{usage.total}m"  # not "2 of 7910m"
     pods = [pod for pod in node.pods if pod.requests.get(resource, 0) > 0]
     pods.sort(key=lambda pod: (-pod.requests[resource], pod.key))
     names = [f"{pod.key} ({_show_request(resource, pod.requests[resource])})" for pod in pods]

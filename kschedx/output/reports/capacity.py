@@ -12,7 +12,7 @@ from typing import Final
 
 from kschedx.base.record import Record
 from kschedx.base.words import capitalized, format_count
-from kschedx.model.api.quantity import CPU, MEMORY, PODS, format_exact
+from kschedx.model.api.quantity import CPU, MEMORY, format_exact
 from kschedx.model.cluster.wording.units import format_at_most
 from kschedx.output.markers import Hidden, published
 from kschedx.output.reports.report import Report
@@ -84,6 +84,8 @@ class CapacityGroup(Record, kw_only=True):
     """The number of nodes that the largest pods cannot use, because they have further taints."""
     usable_cpu_milli: int
     """The free cpu of all nodes together that take new pods and have no further taints."""
+    usable_percent: Hidden[int]
+    """How full those nodes are: the highest requested share of cpu, memory and pod slots."""
     largest_pod: LargestPod | None
     """The pod with the most cpu that fits now, with some memory; null if there is none."""
     pod_with_most_memory: LargestPod | None
@@ -120,6 +122,20 @@ class NamespaceRequests(Record):
     requested: Mapping[str, int]
     used: Mapping[str, int]
     """The cpu and memory that the pods with metrics use; empty if no pod has any."""
+
+    @property
+    def words(self) -> str:
+        """The requests for a sentence, such as "5750m cpu and 8.2Gi memory"."""
+        amounts = {name: self.requested.get(name, 0) for name in (CPU, MEMORY)}
+        return " and ".join(
+            f"{format_request(name, amount) if amount else 'no'} {name}"
+            for name, amount in amounts.items()
+        )
+
+
+def format_request(resource: str, amount: int) -> str:
+    """Format a sum of requests. Cpu is exact, so that it can be compared with a quota."""
+    return format_exact(CPU, amount) if resource == CPU else format_at_most(resource, amount)
 
 
 class QuotaAmount(Record):
@@ -223,14 +239,18 @@ class CapacityReport(Report, kw_only=True):
         return f"the selection {self.selector}" if self.selector else "the cluster"
 
     def _namespace_sentence(self) -> str:
+        place = " on the selected nodes" if self.selector else ""
         if not self.namespaces:
-            return f"No pod of namespace {self.namespace} was found on a node."
+            if self.lacks_pods:
+                return f"The input may lack the pods of namespace {self.namespace}."
+            return f"No pod of namespace {self.namespace} was found{place or ' on a node'}."
         first = self.namespaces[0]
-        cpu = format_at_most(CPU, first.requested.get(CPU, 0))
-        memory = format_at_most(MEMORY, first.requested.get(MEMORY, 0))
         pods = format_count(first.pod_count, "pod")
-        verb = "requests at least" if self.lacks_pods else "requests"
-        return f"Namespace {first.name} {verb} {cpu} cpu and {memory} memory, for {pods}."
+        amounts = f"at least {first.words}" if self.lacks_pods else first.words
+        subject = f"Namespace {first.name}"
+        if len(self.namespaces) > 1:
+            subject = f"Of {len(self.namespaces)} namespaces, {first.name} comes first by cpu: it"
+        return f"{subject} requests {amounts}, for {pods}{place}."
 
     def _group_sentences(self, total: CapacityGroup) -> list[str]:
         """Describe the room where most pods go, and one other place that has none."""
@@ -263,8 +283,7 @@ def _room_sentence(subject: str, group: CapacityGroup) -> str:
     pod = group.largest_pod
     if pod is None:
         return f"{subject} has no room: {group.no_room}."
-    fullest = max(group.resources[name].percent for name in (CPU, MEMORY, PODS))
-    state = "is nearly full" if fullest >= _NEARLY_FULL_PERCENT else "has room"
+    state = "is nearly full" if group.usable_percent >= _NEARLY_FULL_PERCENT else "has room"
     fits = "fits without tolerations" if group.otherwise_tainted else "fits"
     if group.tolerations:
         fits = "fits with its tolerations"

@@ -18,6 +18,7 @@ from kschedx.output.reports.capacity import (
     CapacityReport,
     QuotaAmount,
     ResourceTotal,
+    format_request,
 )
 from kschedx.output.reports.cards.card import Card, Tone
 
@@ -144,7 +145,7 @@ def namespace_table(report: CapacityReport) -> tuple[list[str], list[list[str]]]
     measured = [CPU, MEMORY] if any(item.used for item in report.namespaces) else []
     rows = []
     for item in report.namespaces:
-        requests = [format_at_most(name, item.requested.get(name, 0)) for name in resources]
-        use = [format_at_most(name, item.used[name]) if item.used else "" for name in measured]
+        requests = [format_request(name, item.requested.get(name, 0)) for name in resources]
+        use = [format_request(name, item.used[name]) if item.used else "" for name in measured]
         rows.append([item.name, str(item.pod_count), *requests, *use])
     return ["namespace", "pods", *resources, *(f"{name} in use" for name in measured)], rows
