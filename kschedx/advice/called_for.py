@@ -14,6 +14,7 @@ from typing import Final
 
 from kschedx.advice.edits.added_nodes import AddNode
 from kschedx.advice.edits.creation import LowerSecurityLevel
+from kschedx.advice.edits.drains import needs_unknown_replica_field
 from kschedx.advice.edits.edit import Edit
 from kschedx.advice.edits.nodes import LabelNode, RemoveTaint
 from kschedx.advice.edits.placement import AddToleration, DropNodeAffinity, WidenNodeAffinity
@@ -154,6 +155,22 @@ def gives_up_workload(candidate: Fix, problem: Problem, others: Sequence[Fix]) -
         return False
     for other in _working_candidates(others):
         if not any(edit.defeats_workload for edit in other.edits):
+            return True
+    return False
+
+
+def adds_replica_against_operator(candidate: Fix, problem: Problem, others: Sequence[Fix]) -> bool:
+    """Return whether the candidate adds a replica to an operator's workload, and need not.
+
+    The operator undoes `kubectl scale`, and its resource may have no field for the replicas. So
+    any fix is better whose edits can be made directly, unless it ignores all budgets.
+    """
+    if not needs_unknown_replica_field(candidate.edits):
+        return False
+    for other in _working_candidates(others):
+        is_direct = all(step.command for step in other.steps if step.target)
+        is_bypass = other.remedy_kind is RemedyKind.DRAIN_FLAG
+        if is_direct and not (is_bypass or needs_unknown_replica_field(other.edits)):
             return True
     return False
 

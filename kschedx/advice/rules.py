@@ -18,7 +18,7 @@ from typing import Final
 
 from kschedx.advice import called_for
 from kschedx.advice.edits.added_nodes import AddNode
-from kschedx.advice.edits.drains import AddReplicaForDrain
+from kschedx.advice.edits.drains import DISABLE_EVICTION, AddDrainOptions, AddReplicaForDrain
 from kschedx.advice.edits.edit import Edit, Step
 from kschedx.advice.edits.nodes import LabelNode, LabelNodes
 from kschedx.advice.edits.placement import AddToleration
@@ -237,6 +237,17 @@ def _is_mildest_raised_limit(candidate: Fix, problem: Problem, others: Sequence[
     )
 
 
+def _empties_cluster(candidate: Fix, problem: Problem) -> bool:
+    """Return whether the candidate only bypasses the budgets, in a drain of the only node.
+
+    The user of such a drain expects that all pods stop, and may have no way to add a node.
+    """
+    edit, *more_edits = candidate.edits
+    is_bypass = isinstance(edit, AddDrainOptions) and DISABLE_EVICTION in edit.added_options
+    has_one_node = problem.cluster is not None and len(problem.cluster.nodes) == 1
+    return is_bypass and has_one_node and not more_edits
+
+
 def _is_last_resort(candidate: Fix, problem: Problem, others: Sequence[Fix]) -> bool:
     """Return whether the candidate leaves a workload short of pods, or loses data.
 
@@ -252,7 +263,7 @@ def _is_last_resort(candidate: Fix, problem: Problem, others: Sequence[Fix]) -> 
         return False
     if restores_intent(candidate, problem) or candidate.edits == (problem.asked_priority,):
         return False
-    if _is_mildest_raised_limit(candidate, problem, others):
+    if _is_mildest_raised_limit(candidate, problem, others) or _empties_cluster(candidate, problem):
         return False
     losses = losses_of(candidate, problem)
     kind = candidate.remedy_kind
@@ -488,6 +499,12 @@ FIX_RULES: Final = (
         "respects-a-choice",
         "An app with Recreate and a volume must not run twice.",
         _runs_exclusive_app_twice,
+    ),
+    FixRule(
+        "replicas-of-operator",
+        "It adds a replica that an operator would remove, and no field of its resource is known.",
+        is_outdone=called_for.adds_replica_against_operator,
+        keeps_fix_in_details=True,
     ),
     # Law 5: the fix keeps the purpose of the user's change.
     FixRule(

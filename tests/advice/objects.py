@@ -115,3 +115,9 @@ def with_priority_classes(*items):
                 "value": value,
             }
     return [*items, *classes.values()]
+
+
+def operated(item, api_version="example.com/v1", kind="Store"):
+    """Return a copy of the object that the custom resource "main" controls."""
+    owner = {"apiVersion": api_version, "kind": kind, "name": "main", "controller": True}
+    return item | {"metadata": item["metadata"] | {"ownerReferences": [owner | {"uid": "main"}]}}

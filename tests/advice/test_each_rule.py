@@ -25,14 +25,14 @@ from kschedx.advice.rules import FIX_RULES
 from kschedx.advice.trial import Proof
 from kschedx.base.record import replace
 from tests import builders
-from tests.advice.cards import of_cell, of_release, why
-from tests.advice.objects import namespaced, quota, tainted_node
+from tests.advice.cards import asked, of_cell, of_release, why
+from tests.advice.objects import namespaced, operated, quota, tainted_node
 from tests.advice.on_call import recorded_answer
 from tests.advice.order_cases import after_deadlock, option
 from tests.cases.clusters import cluster_file
 from tests.changes.detection.changes import CHANGES
 from tests.questions import FIXTURES, QUESTIONS, ask, shared_reading
-from tests.replay.simulate.clusters import deployment, node, pod
+from tests.replay.simulate.clusters import budget, deployment, node, pod
 
 CARD, DETAILS, WARNINGS = "on the card", "in the details", "in the warnings"
 SEARCH = "kschedx.advice.trials.search"
@@ -61,6 +61,12 @@ def change(name):
 
 def pasted(name):
     return lambda: ask("why", "-f", str(FIXTURES / "pasted" / name), "-o", "json")
+
+
+def drain_of_operators_pod():
+    web, *owned = deployment("web", "1", "n1")
+    items = [node("n1"), node("n2"), operated(web), *owned, budget("web", "web", minAvailable=1)]
+    return asked(items, "simulate-drain", "n1")
 
 
 def beside_new_node(*candidates, **facts):
@@ -239,6 +245,7 @@ CASES = {
         lambda: advise(KnownFixes([replace(STRATEGY, context=Racy())])), "set-strategy"
     ),
     "respects-a-choice": Case(cell("try", "harmless.recreate"), "start-new-pods-first"),
+    "replicas-of-operator": Case(drain_of_operators_pod, "scale-up"),
     "keeps-the-purpose": Case(change("key-that-a-new-secret-lacks"), "provide-keys"),
     "copies-what-works": Case(
         recorded("cases/n01-label-and-taint-renamed"), "label-node", WARNINGS

@@ -151,6 +151,8 @@ class AddReplicaForDrain(BeforeDrain):
     replicas_before: int
     """The number of replicas before the edit. `replicas` is the number during the drain."""
     replicas: int
+    unknown_owner: str = ""
+    """The custom resource that owns the workload, if no field of it is known for the replicas."""
 
     @property
     def new_replica_count(self) -> int:
@@ -173,6 +175,8 @@ class AddReplicaForDrain(BeforeDrain):
 
     def rows(self, scope: FixScope) -> Iterator[Row]:
         yield Row(Label.ASK, "the workload's owner", is_detail=True)
+        if self.unknown_owner:
+            yield Row(Label.UNSURE, f"{self.unknown_owner} may have no field for the replicas")
         yield from _cordon_note(not_cordoned(self.nodes_to_cordon, scope.cluster))
 
     def apply_to_workload[WorkloadT: Templated](self, workload: WorkloadT) -> WorkloadT:
@@ -191,6 +195,11 @@ class AddReplicaForDrain(BeforeDrain):
         target = ObjectIdentity(*self.owner)
         prerequisite = cordon(self.nodes_to_cordon, cluster)
         return Step(self.code, self.message, target, command=command, prerequisite=prerequisite)
+
+
+def needs_unknown_replica_field(edits: Sequence[Edit]) -> bool:
+    """Return whether an edit adds a replica for which an operator may have no setting."""
+    return any(isinstance(edit, AddReplicaForDrain) and edit.unknown_owner for edit in edits)
 
 
 def _cordon_note(nodes: Sequence[str]) -> Iterator[Row]:

@@ -37,7 +37,7 @@ from kschedx.advice.edits.resources import LowerRequest
 from kschedx.advice.fix import Fix, FixContext
 from kschedx.advice.prices import with_price
 from kschedx.advice.problem import Problem
-from kschedx.advice.remedies.drains.node_steps import with_drain_commands
+from kschedx.advice.remedies.drains.node_steps import line_to_follow, with_drain_commands
 from kschedx.advice.repetition import Occasion, Repetition
 from kschedx.advice.searches.same_cause import joint_fix
 from kschedx.advice.searches.trial_rows import (
@@ -130,7 +130,7 @@ class WithChange(FixContext):
         goal = self.tried.goal
         fix = deliver(fix, self._scope)
         if goal.blockers is not None:
-            return with_drain_commands(_in_working_order(fix), goal.blockers.stuck_run)
+            return with_drain_commands(_in_working_order(fix), self.tried)
         if goal.rollout is not None:
             return fix
         return fix.with_steps((*fix.steps, *_wait_for_rollout(fix, self.tried)))
@@ -156,7 +156,8 @@ class WithChange(FixContext):
     def _is_made_before_change(self, fix: Fix) -> bool:
         """Return whether the fix has commands, after which the user's change stays as it is."""
         if self.tried.goal.drain:
-            alters_change = any(isinstance(edit, _OF_THE_DRAIN_ITSELF) for edit in self._edits)
+            alters_drain = any(isinstance(edit, _OF_THE_DRAIN_ITSELF) for edit in self._edits)
+            alters_change = alters_drain or bool(line_to_follow(self.tried))
         else:
             alters_change = (
                 self.tried.proposed.scenario is not None

@@ -343,6 +343,8 @@ class SimulatedScript(Record, dict=True):
             recovery=script.conditions.recovery,
             script=script,
             stated_options=last_plan.options,
+            last_nodes=last_plan.nodes,
+            written_workloads=frozenset(self.changed_workloads),
         )
         return SimulatedMaintenance(
             maintenance,
@@ -411,6 +413,14 @@ class DrainInScript(Maintenance, kw_only=True):
     A fix may give this drain other `options`. They replace those of each command that has
     `stated_options`.
     """
+    last_nodes: tuple[str, ...]
+    """The nodes of the last drain command."""
+    written_workloads: frozenset[Owner]
+    """The workloads that the script's own commands change."""
+
+    def nodes_prepared_by(self, owner: Owner) -> tuple[str, ...]:
+        # An earlier change of such a workload would be overwritten by the script.
+        return self.last_nodes if owner in self.written_workloads else self.nodes
 
     @property
     def _adjusted_script(self) -> ScriptRun:
@@ -430,15 +440,21 @@ class DrainInScript(Maintenance, kw_only=True):
             plan = earlier_amendment(plan)
         if plan.options == self.stated_options:
             plan = replace(plan, options=self.options)
-        # An order of the nodes, or a way to replace them, only fits a command that drains them all.
+        # An order of the nodes only fits a command that drains them all.
         if set(plan.nodes) == set(self.nodes):
-            plan = replace(plan, nodes=self.nodes, replacement=plan.replacement or self.replacement)
-        # The preparations, such as scaling a workload up, come before the drain of the first node.
+            plan = replace(plan, nodes=self.nodes)
+        preparations = (
+            workload
+            for workload in self.applied_first
+            if self.nodes_prepared_by(Owner.of(workload))[0] in plan.nodes
+        )
+        plan = replace(
+            plan,
+            replacement=plan.replacement or self.replacement,
+            applied_first=(*plan.applied_first, *preparations),
+        )
         if self.nodes[0] in plan.nodes:
-            preparations = *plan.applied_first, *self.applied_first
-            plan = replace(
-                plan, applied_first=preparations, after_taint_evictions=self.after_taint_evictions
-            )
+            plan = replace(plan, after_taint_evictions=self.after_taint_evictions)
         return plan
 
     def simulate(self, choices: Choices | None = None) -> SimulatedMaintenance:

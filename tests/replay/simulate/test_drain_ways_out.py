@@ -263,9 +263,11 @@ def test_restart_waits_for_its_rollout_only_if_that_ends(zones, is_stuck):
 
 
 def test_a_command_waits_for_new_pods_only_after_the_patch_that_they_need():
-    web = deployment("web", "1", "n1", nodeSelector={"kubernetes.io/hostname": "n1"})
+    web = deployment("web", "1", "n1", nodeSelector={"disk": "ssd"})
+    nodes = pool("aa")
+    nodes[0]["metadata"]["labels"]["disk"] = "ssd"
 
-    got = answer([pool("aa"), web, budget("web", "web", minAvailable=1)], DRAIN)
+    got = answer([nodes, web, budget("web", "web", minAvailable=1)], DRAIN)
 
     scripts = (" ".join(step["command"] for step in fix["steps"]) for fix in got.report["fixes"])
     both = [each for each in scripts if "nodeSelector" in each and "rollout status" in each]

@@ -16,6 +16,7 @@ from kschedx.advice.kubectl.diffs import field_diff
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
 from kschedx.changes.scenarios.drain.maintenance import SimulatedMaintenance
+from kschedx.model.api.pod import Pod
 from kschedx.model.cluster.wording.command_line import (
     CommandLine,
     join_commands,
@@ -27,6 +28,8 @@ from kschedx.model.ecosystem.operator_budgets import (
     DrainSetting,
     UnsimulatedOperator,
 )
+from kschedx.model.ecosystem.owner_kind import REPLICAS
+from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.simulate.live_pod import LivePod
 from kschedx.rows.row import Label, Row
 
@@ -36,6 +39,17 @@ def budget_check(key: str) -> Check:
     namespace, _, name = key.partition("/")
     look_for = "a budget that is gone, or ALLOWED DISRUPTIONS above 0"
     return checks.get("pdb", name, "-n", namespace, look_for=look_for)
+
+
+def owner_without_replica_field(pod: Pod, snapshot: Snapshot) -> str:
+    """Return the pod's custom resource if no field of it is known for the replicas; else ""."""
+    operated = operator_of_pod(pod, snapshot)
+    if operated is None:
+        return ""
+    from kschedx.advice.commands.resource_patch import ResourceFields  # rarely needed
+
+    field_names, _ = ResourceFields.of(operated, pod, snapshot).describe([REPLICAS], {}, {})
+    return "" if field_names else str(operated)
 
 
 def mover_step(simulated: SimulatedMaintenance, blocked: LivePod, mover: LivePod) -> ManualStep:

@@ -13,7 +13,7 @@ from itertools import islice
 from typing import Final, cast
 
 from kschedx.advice.edits.added_nodes import AddNode
-from kschedx.advice.edits.drains import OneNodeAtATime
+from kschedx.advice.edits.drains import BudgetEdit, OneNodeAtATime, needs_unknown_replica_field
 from kschedx.advice.edits.edit import Edits
 from kschedx.advice.fix import Fix
 from kschedx.advice.remedies.drains.finishing_pods import finishing_step
@@ -92,10 +92,26 @@ def propose_for_stuck_drain(goal: GoalSearch) -> Iterator[ProposedEdits]:
         return
     drained_nodes = plan.nodes if plan.replacement is None else (stuck.stuck_node_name,)
     has_other_node = not plan.cluster.nodes.keys() <= set(drained_nodes)
-    # Bypass the budgets only if the pods have nowhere to go, or if there is no other advice.
-    if not has_other_node or all(map(_is_partial_wait, advice_for_drain(goal, goal.working_fixes))):
+    # Bypass the budgets only if the pods have nowhere to go, or if no other advice is sure to work.
+    if (
+        not has_other_node
+        or _is_up_to_unknown_operator(goal.working_fixes, stuck)
+        or all(map(_is_partial_wait, advice_for_drain(goal, goal.working_fixes)))
+    ):
         bypass = _FixBuilder(goal, stuck, blocked_by_budgets, (PodRemedies.bypass_budgets,))
         yield from islice(bypass.candidates(), 1)
+
+
+def _is_up_to_unknown_operator(fixes: Sequence[Fix], stuck: SimulatedMaintenance) -> bool:
+    """Return whether an operator owns both replicas and budget, and may let neither be changed."""
+    others = [fix for fix in fixes if not needs_unknown_replica_field(fix.edits)]
+    return len(others) < len(fixes) and all(
+        any(
+            isinstance(edit, BudgetEdit) and stuck.operators.unknown_owner(edit.budget)
+            for edit in fix.edits
+        )
+        for fix in others
+    )
 
 
 def _is_partial_wait(fix: Fix) -> bool:
@@ -190,6 +206,8 @@ class _FixBuilder(Record):
             proposed = extended
             candidate, simulated = self._simulate(proposed)
             if not _is_stuck(simulated):
+                if self._uncordons_deleted_node(candidate):
+                    return
                 # Without its preferred remedy, a proposal only repeats the first one.
                 if proposed.used_preferred or proposed.preferred == self.remedies[0]:
                     with_another_node = self._with_another_node(proposed, simulated)
@@ -213,8 +231,15 @@ class _FixBuilder(Record):
         candidate, simulated = self._simulate(in_turn)
         if _is_stuck(simulated):
             yield from replace(self, stuck=simulated)._complete(in_turn)
-        else:
+        elif not self._uncordons_deleted_node(candidate):
             yield candidate
+
+    def _uncordons_deleted_node(self, candidate: ProposedEdits) -> bool:
+        """Return whether the proposal lets pods return to a node that the user's script deletes."""
+        if self.goal.script is None or OneNodeAtATime() not in candidate.edits:
+            return False
+        remaining_nodes = self.goal.simulate(candidate).run.world.cluster.nodes
+        return any(name not in remaining_nodes for name in self.stuck.maintenance.nodes)
 
     def _with_another_node(
         self, proposed: DrainEdits, simulated: SimulatedMaintenance

@@ -17,11 +17,13 @@ from kschedx.advice.remedies.node_search.edit_sets import is_fixable
 from kschedx.advice.remedies.node_search.search import Hints, solve_pod
 from kschedx.advice.remedies.relax_pod_affinity import with_preferred_anti_affinity
 from kschedx.advice.remedy_kinds import RemedyKind
+from kschedx.advice.trials.culprit import DROPS_NODE_RULE
 from kschedx.advice.trials.review import Review
 from kschedx.base.record import replace
 from kschedx.changes.scenarios.drain.maintenance import Maintenance, SimulatedMaintenance
 from kschedx.changes.scenarios.pending_pod import evidence_of
 from kschedx.model.api.workloads.rollable import Rollable
+from kschedx.model.cluster.scheduling.placement import RequiredNodeAffinity
 from kschedx.model.cluster.workloads.operators import operator_of_pod
 from kschedx.replay.engine.causes.neighbours import PodAntiAffinityConflict
 from kschedx.replay.simulate.live_pod import LivePod
@@ -35,10 +37,14 @@ PendingPodSelector = Callable[[SimulatedMaintenance], list[LivePod]]
 def find_looser_rules(world: World, live: LivePod, workload: Rollable) -> Iterator[Edits]:
     """Yield the changes of a workload's placement rules with which its Pending pod gets a node.
 
-    `live` is that pod, and `world` is the cluster at the end of the simulated drain.
+    `live` is that pod, and `world` is the cluster at the end of the simulated drain. A pod whose
+    spec names its nodes keeps that rule, as it needs something that only those machines have.
     """
+    is_pinned = RequiredNodeAffinity.of(live.pod).names_nodes
 
     def only_relaxes_rules(edits: Edits) -> bool:
+        if is_pinned and any(isinstance(edit, DROPS_NODE_RULE) for edit in edits):
+            return False
         # `HonorTaints` is left out, because drains have a remedy of their own for it.
         is_rule = remedy_kind_of(edits) is RemedyKind.RELAX_RULE and HonorTaints not in map(
             type, edits

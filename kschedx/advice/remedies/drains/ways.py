@@ -39,6 +39,7 @@ from kschedx.advice.remedies.drains.edits import (
     InWorkload,
     RespectCordon,
 )
+from kschedx.advice.remedies.drains.operators import owner_without_replica_field
 from kschedx.advice.remedies.drains.room import (
     competitors_for_new_node,
     find_looser_rules,
@@ -278,9 +279,8 @@ class PodRemedies(Record):
         can_restart = workload.replica_limits is not None and not is_custom_workload(workload.kind)
         is_edited = any(Owner.of(other) == Owner.of(workload) for other in self.plan.applied_first)
         if can_restart and not is_edited and self.plan.replacement is None:
-            edit = RestartElsewhere(
-                workload.kind, key_of(workload), nodes_to_cordon=self.plan.nodes
-            )
+            cordoned = self.plan.nodes_prepared_by(Owner.of(workload))
+            edit = RestartElsewhere(workload.kind, key_of(workload), nodes_to_cordon=cordoned)
             yield self._with_workload_edit(edit, with_restart(workload))
 
     def evict_unhealthy(self) -> Iterator[DrainEdits]:
@@ -340,10 +340,13 @@ class PodRemedies(Record):
             and (is_enough or pod_count == 1)
         ):
             before = workload.replicas
-            cordoned = () if self.plan.replacement else self.plan.nodes
+            nodes = self.plan.nodes_prepared_by(Owner.of(workload))
+            cordoned = () if self.plan.replacement else nodes
             edit = AddReplicaForDrain(
                 workload.kind, key_of(workload), before, before + 1, nodes_to_cordon=cordoned
             )
+            owner = owner_without_replica_field(self.blocked.pod.pod, self.plan.snapshot)
+            edit = replace(edit, unknown_owner=owner)
             scaled = self._with_workload_edit(edit, with_replicas(workload, before + 1))
             if is_enough:
                 yield scaled
@@ -555,7 +558,7 @@ class PodRemedies(Record):
         plan = replace(self.plan, applied_first=(*others, changed))
         step = self._step_for(edit, self.plan)
         if isinstance(edit, PodEdit):
-            original = self.plan.snapshot.get(type(changed), f"{changed.namespace}/{changed.name}")
+            original = self.plan.snapshot.get(type(changed), key_of(changed))
             step = edit.workload_step(original or changed)
         return self.proposed.with_edit(edit, plan, step)
 
@@ -568,7 +571,10 @@ class PodRemedies(Record):
         That takes a workload which can be both scaled and rolled out.
         """
         owner = self.world.store.workload_of(self.blocked.pod)
-        workload = self.world.initial.store.workloads.get(owner) if owner is not None else None
+        # A script may change the workload before its drain, as with kubectl scale.
+        world = self.stuck.world
+        store = world.store if owner in world.target_workloads else world.initial.store
+        workload = store.workloads.get(owner) if owner is not None else None
         edited_versions = (
             edited for edited in self.plan.applied_first if Owner.of(edited) == owner
         )

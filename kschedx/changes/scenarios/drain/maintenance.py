@@ -103,6 +103,10 @@ class Maintenance(Scenario):
     def with_other_times(self) -> Self:
         return replace(self, timing=self.timing.less_favourable)
 
+    def nodes_prepared_by(self, owner: Owner) -> tuple[str, ...]:
+        """Return the nodes before whose drain a change of this workload is `applied_first`."""
+        return self.nodes
+
     def simulate(self, choices: Choices | None = None) -> SimulatedMaintenance:
         """Simulate the drain or upgrade in the order of events that `choices` selects.
 

@@ -19,7 +19,13 @@ from kschedx.base.record import Record
 from kschedx.model.api.node import NO_EXECUTE, NO_SCHEDULE, Taint
 from kschedx.model.api.numbers import parse_integer
 from kschedx.model.api.pod import Pod, Toleration, TopologySpreadConstraint
-from kschedx.model.api.selectors import NodeTerm, matches_any_term, parse_node_terms
+from kschedx.model.api.selectors import (
+    IN,
+    NodeSelectorTerm,
+    NodeTerm,
+    matches_any_term,
+    parse_node_terms,
+)
 from kschedx.model.cluster.views.node_view import NodeView
 
 HOSTNAME: Final = "kubernetes.io/hostname"
@@ -63,6 +69,13 @@ class RequiredNodeAffinity(Record):
         affinity_keys = (rule.key for term in terms for rule in term.match_expressions)
         return frozenset((*selector_keys, *affinity_keys))
 
+    @property
+    def names_nodes(self) -> bool:
+        """Whether these rules admit only nodes that they list by name or by hostname."""
+        if any(key == HOSTNAME for key, _ in self.labels):
+            return True
+        return bool(self.terms) and all(_lists_nodes(parsed.term) for parsed in self.terms or ())
+
     def matches(self, node: NodeView) -> bool:
         labels = node.labels
         for key, value in self.labels:
@@ -76,6 +89,12 @@ HARD_EFFECTS: Final = (NO_SCHEDULE, NO_EXECUTE)
 COMPARISON_GATE: Final = "TaintTolerationComparisonOperators"
 """The feature gate that enables the toleration operators Lt and Gt."""
 _INTEGER: Final = lazy_compile(r"0|-?[1-9][0-9]*", re.ASCII)
+
+
+def _lists_nodes(term: NodeSelectorTerm) -> bool:
+    # The only field that `matchFields` accepts is the node's name.
+    by_hostname = (rule for rule in term.match_expressions if rule.key == HOSTNAME)
+    return any(rule.operator == IN for rule in (*term.match_fields, *by_hostname))
 
 
 def tolerates(toleration: Toleration, taint: Taint, *, comparing: bool = False) -> bool:
