@@ -11,7 +11,7 @@
 #
 #   - apiGroups: [example.com]
 #     resources: [ledgers]
-#     verbs: [list]
+#     verbs: [list, watch]
 apiVersion: v1
 kind: Namespace
 metadata:
@@ -40,22 +40,22 @@ rules:
       - replicationcontrollers
       - resourcequotas
       - services
-    verbs: [list]
+    verbs: [list, watch]
   - apiGroups: [apps]
     resources: [controllerrevisions, daemonsets, deployments, replicasets, statefulsets]
-    verbs: [list]
+    verbs: [list, watch]
   # Without cronjobs, kschedx why cronjob/NAME sees only the Jobs.
   - apiGroups: [batch]
     resources: [cronjobs, jobs]
-    verbs: [list]
+    verbs: [list, watch]
   # Optional. A Lease shows whether a scheduler or a controller is down, or runs and does nothing.
   - apiGroups: [coordination.k8s.io]
     resources: [leases]
-    verbs: [list]
+    verbs: [list, watch]
   # Optional. Without it, a missing ServiceAccount is known only once a controller reports it.
   - apiGroups: [""]
     resources: [serviceaccounts]
-    verbs: [list]
+    verbs: [list, watch]
   # Optional. Without it, answers cannot name the webhooks and policies that may refuse or change pods.
   # Without the bindings, each policy counts as denying.
   - apiGroups: [admissionregistration.k8s.io]
@@ -65,30 +65,30 @@ rules:
       - validatingadmissionpolicies
       - validatingadmissionpolicybindings
       - validatingwebhookconfigurations
-    verbs: [list]
+    verbs: [list, watch]
   # Optional. Without it, new pods get the requests of their workload's newest pod.
   - apiGroups: [autoscaling.k8s.io]
     resources: [verticalpodautoscalers]
-    verbs: [list]
+    verbs: [list, watch]
   # Optional. Without it, kschedx why cannot show what the pods on a full node use.
   - apiGroups: [metrics.k8s.io]
     resources: [pods]
-    verbs: [list]
+    verbs: [list, watch]
   - apiGroups: [autoscaling]
     resources: [horizontalpodautoscalers]
-    verbs: [list]
+    verbs: [list, watch]
   - apiGroups: [policy]
     resources: [poddisruptionbudgets]
-    verbs: [list]
+    verbs: [list, watch]
   - apiGroups: [scheduling.k8s.io]
     resources: [priorityclasses, podgroups, workloads]
-    verbs: [list]
+    verbs: [list, watch]
   - apiGroups: [node.k8s.io]
     resources: [runtimeclasses]
-    verbs: [list]
+    verbs: [list, watch]
   - apiGroups: [storage.k8s.io]
     resources: [csidrivers, csinodes, csistoragecapacities, storageclasses, volumeattachments]
-    verbs: [list]
+    verbs: [list, watch]
   - apiGroups: [resource.k8s.io]
     resources:
       - deviceclasses
@@ -96,66 +96,66 @@ rules:
       - resourceclaims
       - resourceclaimtemplates
       - resourceslices
-    verbs: [list]
+    verbs: [list, watch]
   # The ends of links, such as the Ingress that names a Service's port. They are listed only for a
   # snapshot, or for a change that can break such a link. Without them, that change is "not checked".
   - apiGroups: [networking.k8s.io]
     resources: [ingressclasses, ingresses, networkpolicies]
-    verbs: [list]
+    verbs: [list, watch]
   - apiGroups: [rbac.authorization.k8s.io]
     resources: [clusterrolebindings, rolebindings]
-    verbs: [list]
+    verbs: [list, watch]
   - apiGroups: [gateway.networking.k8s.io]
     resources: [gateways, grpcroutes, httproutes, referencegrants]
-    verbs: [list]
+    verbs: [list, watch]
   - apiGroups: [monitoring.coreos.com]
     resources: [podmonitors, servicemonitors]
-    verbs: [list]
+    verbs: [list, watch]
   # For clusters with Karpenter; the other ones do not need these.
   - apiGroups: [karpenter.sh]
     resources: [nodeclaims, nodepools]
-    verbs: [list]
+    verbs: [list, watch]
   - apiGroups: [karpenter.k8s.aws]
     resources: [ec2nodeclasses]
-    verbs: [list]
+    verbs: [list, watch]
   # For clusters with the Volcano scheduler; the other ones do not need these.
   - apiGroups: [scheduling.volcano.sh]
     resources: [podgroups, queues]
-    verbs: [list]
+    verbs: [list, watch]
   - apiGroups: [batch.volcano.sh]
     resources: [jobs]
-    verbs: [list]
+    verbs: [list, watch]
   # For clusters with Argo Rollouts. Without it, Rollouts are "not checked".
   - apiGroups: [argoproj.io]
     resources: [rollouts]
-    verbs: [list]
+    verbs: [list, watch]
   # For clusters with OpenKruise or LeaderWorkerSet. Without the right they are "not checked".
   - apiGroups: [apps.kruise.io]
     resources: [clonesets, statefulsets]
-    verbs: [list]
+    verbs: [list, watch]
   - apiGroups: [leaderworkerset.x-k8s.io]
     resources: [leaderworkersets]
-    verbs: [list]
+    verbs: [list, watch]
   # For clusters with these operators. kschedx keeps only the fields that affect scheduling, but the
   # right shows the whole resources, which can hold passwords. Without it they are "not checked".
   - apiGroups: [acid.zalan.do]
     resources: [postgresqls]
-    verbs: [list]
+    verbs: [list, watch]
   - apiGroups: [elasticsearch.k8s.elastic.co]
     resources: [elasticsearches]
-    verbs: [list]
+    verbs: [list, watch]
   - apiGroups: [kafka.strimzi.io]
     resources: [kafkanodepools, kafkas]
-    verbs: [list]
+    verbs: [list, watch]
   - apiGroups: [monitoring.coreos.com]
     resources: [alertmanagers, prometheuses]
-    verbs: [list]
+    verbs: [list, watch]
   - apiGroups: [postgresql.cnpg.io]
     resources: [clusters]
-    verbs: [list]
+    verbs: [list, watch]
   - apiGroups: [rabbitmq.com]
     resources: [rabbitmqclusters]
-    verbs: [list]
+    verbs: [list, watch]
   # For clusters with Kueue; the other ones do not need these.
   - apiGroups: [kueue.x-k8s.io]
     resources:
@@ -166,22 +166,22 @@ rules:
       - resourceflavors
       - workloadpriorityclasses
       - workloads
-    verbs: [list]
+    verbs: [list, watch]
   # Optional: whether Argo CD or Flux would undo a patch. Nothing else of them is kept.
   - apiGroups: [argoproj.io]
     resources: [applications]
-    verbs: [list]
+    verbs: [list, watch]
   - apiGroups: [helm.toolkit.fluxcd.io]
     resources: [helmreleases]
-    verbs: [list]
+    verbs: [list, watch]
   - apiGroups: [kustomize.toolkit.fluxcd.io]
     resources: [kustomizations]
-    verbs: [list]
+    verbs: [list, watch]
   # The settings of Volcano and Kueue, and what Cluster Autoscaler says of its node groups.
   - apiGroups: [""]
     resources: [configmaps]
     resourceNames: [cluster-autoscaler-status, kueue-manager-config, volcano-scheduler-configmap]
-    verbs: [list]
+    verbs: [list, watch]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding

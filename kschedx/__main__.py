@@ -17,6 +17,10 @@ def main() -> None:
         with suppress(OSError):
             os.write(1, f"kschedx {__version__}\n".encode())
             return
+    if "KSCHEDX_SHELL" in os.environ:
+        from kschedx.cli.shell.client import hand_over
+
+        hand_over()  # returns only if the command is to run here
     from kschedx.cli import garbage_collection
 
     # Reading a cluster creates many objects but no garbage, so collecting would only waste time.

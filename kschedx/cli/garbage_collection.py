@@ -40,6 +40,12 @@ def resume_after_reading(snapshot: Snapshot) -> None:
     gc.enable()
 
 
+def keep_for_forks() -> None:
+    """Turn the collector on in a process that runs for long, and let it skip what exists now."""
+    gc.freeze()
+    gc.enable()
+
+
 def free_old_snapshots() -> None:
     """Free the snapshots that were read earlier and are no longer in use."""
     gc.unfreeze()

@@ -71,6 +71,7 @@ COMMANDS: Final = (
     "check",
     "snapshot",
     "verify",
+    "shell",
     "watch",
     "mcp",
     "rbac",
@@ -201,6 +202,13 @@ class _Completion(TyperGroup):
 
 def run_and_exit() -> NoReturn:
     """Run the command line of this process and exit."""
+    code = run_process()
+    atexit.register(_end_process, code)
+    sys.exit(code)  # noqa: TID251 - the one place that exits
+
+
+def run_process() -> int:
+    """Run the command line of this process with its standard streams, and return the exit code."""
     # A standard stream is None if the calling process has closed it.
     if sys.stdin is None:
         sys.stdin = Path(os.devnull).open()  # noqa: SIM115 - stays open like the real one
@@ -215,9 +223,7 @@ def run_and_exit() -> NoReturn:
     if isinstance(sys.stdout, io.TextIOWrapper):
         sys.stdout.reconfigure(errors="replace")  # Some terminals only support ASCII.
     is_plugin = Path(sys.argv[0]).name == "kubectl-schedx"
-    code = run(sys.argv[1:], program="kubectl schedx" if is_plugin else "kschedx")
-    atexit.register(_end_process, code)
-    sys.exit(code)  # noqa: TID251 - the one place that exits
+    return run(sys.argv[1:], program="kubectl schedx" if is_plugin else "kschedx")
 
 
 def _end_process(code: int) -> None:
@@ -225,10 +231,15 @@ def _end_process(code: int) -> None:
 
     No other function of `atexit` runs after it.
     """
-    for stream in (sys.stdout, sys.stderr):
-        with suppress(OSError, ValueError):  # `run` has already reported a failing output.
-            stream.flush()
+    flush_output()
     os._exit(code)
+
+
+def flush_output() -> None:
+    """Write what the standard streams still hold. `run` has already reported a failing output."""
+    for stream in (sys.stdout, sys.stderr):
+        with suppress(OSError, ValueError):
+            stream.flush()
 
 
 def run(arguments: Sequence[str], program: str = "kschedx") -> int:

@@ -62,7 +62,7 @@ def test_no_progress_without_a_terminal_or_with_quiet(monkeypatch: pytest.Monkey
 
 def test_no_progress_for_a_short_wait(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("TERM", "xterm")
-    monkeypatch.setattr(progress, "_BEGAN", time.monotonic())
+    monkeypatch.setattr(progress, "_began", time.monotonic())
     monkeypatch.setattr(progress, "QUIET_SECONDS", 3600)
 
     assert shown(Terminal()) == ""
@@ -71,7 +71,7 @@ def test_no_progress_for_a_short_wait(monkeypatch: pytest.MonkeyPatch) -> None:
 def test_a_thread_draws_while_the_step_is_busy(monkeypatch: pytest.MonkeyPatch) -> None:
     """Earlier steps of the command count towards the wait, too."""
     monkeypatch.setenv("TERM", "xterm")
-    monkeypatch.setattr(progress, "_BEGAN", time.monotonic() - progress.QUIET_SECONDS)
+    monkeypatch.setattr(progress, "_began", time.monotonic() - progress.QUIET_SECONDS)
     terminal = Terminal()
     is_drawn = threading.Event()
     monkeypatch.setattr(terminal, "flush", is_drawn.set)

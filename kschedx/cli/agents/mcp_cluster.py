@@ -1,11 +1,10 @@
 """The cluster about which an agent asks: the last snapshot, and copies of it with changes.
 
-An agent asks several questions in a row, so a snapshot is reused for as long as it can be trusted.
+An agent asks several questions in a row, so the snapshot of files is reused until they change.
 """
 
-import time
 from collections.abc import Callable, Sequence
-from typing import Final, NamedTuple
+from typing import NamedTuple
 
 from kschedx.answers.question.setup import Setup
 from kschedx.base.record import replace
@@ -15,9 +14,6 @@ from kschedx.cli.sources.required_input import RequiredInput
 from kschedx.cli.sources.rereading import Rereader
 from kschedx.model.api.meta import DEFAULT_NAMESPACE
 from kschedx.model.snapshot.snapshot import Snapshot
-
-_MAX_SNAPSHOT_AGE_SECONDS: Final = 30
-"""Seconds for which a snapshot of a live cluster is reused for further questions."""
 
 Scope = tuple[str | None, str | None]
 """The (namespace, target) that a tool call asks about, such as ("prod", "deploy/web")."""
@@ -49,7 +45,6 @@ class CachedCluster:
 
         The list has at most one item.
         """
-        self._read_at = 0.0
 
     def apply(self, what_if: WhatIf, real: Snapshot, setup: Setup) -> tuple[Snapshot, Setup, str]:
         """Apply the agent's changes to a copy of the `real` cluster.
@@ -85,19 +80,11 @@ class CachedCluster:
     ) -> tuple[Snapshot, Setup]:
         """Return the cluster's snapshot and setup, from the last read if that is still usable.
 
-        Files are read again when they change, and a live cluster when its snapshot is too old.
+        A live cluster is always taken as it is now: the agent may have just changed it.
         """
-        is_fresh = (
-            self._cluster.is_live and time.monotonic() - self._read_at < _MAX_SNAPSHOT_AGE_SECONDS
-        )
-        # A user who may not list all pods gets a snapshot of one namespace, and this question may
-        # be about another namespace. And a read that has failed may succeed now.
-        last = self._last_read and self._last_read[0]
-        if last and (last.coverage.covered_namespaces or last.coverage.failures):
-            is_fresh = False
-        if self._last_read is None or (self._cluster.may_have_changed and not is_fresh):
+        if self._last_read is None or self._cluster.may_have_changed:
             # Drop the old snapshot first, so that its memory is free for the new one.
-            self._last_read = last = None
+            self._last_read = None
             self._raw = []
             namespace, target = scope
             namespace = namespace or self._namespace
@@ -107,5 +94,4 @@ class CachedCluster:
             snapshot, setup = self._cluster.read(needs, self._raw.append)
             default_namespace = self._namespace or snapshot.context_namespace
             self._last_read = replace(snapshot, context_namespace=default_namespace), setup
-            self._read_at = time.monotonic()
         return self._last_read

@@ -148,6 +148,36 @@ AllNamespaces = Annotated[
 ]
 
 
+ContextName = Annotated[
+    str | None,
+    cluster_option(
+        "--context",
+        metavar="NAME",
+        help="The kubeconfig context to use. kubectl's other global options work too, such as "
+        "--as, --token, --server, --cluster and --user.",
+        autocompletion=complete_context,
+    ),
+]
+KubeconfigPath = Annotated[
+    str | None,
+    cluster_option(
+        "--kubeconfig",
+        metavar="PATH",
+        help="The kubeconfig to use. Default: $KUBECONFIG or ~/.kube/config; in a pod, its "
+        "service account.",
+    ),
+]
+RequestTimeout = Annotated[
+    str | None,
+    cluster_option(
+        "--request-timeout",
+        metavar="DURATION",
+        help="Time limit for a single request to the cluster, such as 5s or 2m; 0 for none. "
+        "Default: 60s.",
+    ),
+]
+
+
 class Sources(NamedTuple):
     """Options that select the cluster to read and the scheduler to replay."""
 
@@ -164,34 +194,9 @@ class Sources(NamedTuple):
             autocompletion=complete_file,
         ),
     ] = None
-    context: Annotated[
-        str | None,
-        cluster_option(
-            "--context",
-            metavar="NAME",
-            help="The kubeconfig context to use. kubectl's other global options work too, such as "
-            "--as, --token, --server, --cluster and --user.",
-            autocompletion=complete_context,
-        ),
-    ] = None
-    kubeconfig: Annotated[
-        str | None,
-        cluster_option(
-            "--kubeconfig",
-            metavar="PATH",
-            help="The kubeconfig to use. Default: $KUBECONFIG or ~/.kube/config; in a pod, its "
-            "service account.",
-        ),
-    ] = None
-    request_timeout: Annotated[
-        str | None,
-        cluster_option(
-            "--request-timeout",
-            metavar="DURATION",
-            help="Time limit for a single request to the cluster, such as 5s or 2m; 0 for none. "
-            "Default: 60s.",
-        ),
-    ] = None
+    context: ContextName = None
+    kubeconfig: KubeconfigPath = None
+    request_timeout: RequestTimeout = None
     kubectl: KubectlOptions = KubectlOptions()
     with_files: Annotated[
         list[str] | None,

@@ -1,6 +1,6 @@
 """`kschedx watch`, which reports Pending pods over time as metrics and log lines.
 
-The main thread reads the cluster in a loop, and prints what has changed since the last read. An
+The main thread explains the followed cluster at intervals, and prints what has changed. An
 HTTP server in other threads serves the latest report to Prometheus.
 """
 
@@ -36,7 +36,7 @@ def watch(
     interval: Annotated[
         str,
         typer.Option(
-            "--interval", metavar="DURATION", help="How often to read the cluster, such as 30s."
+            "--interval", metavar="DURATION", help="How often to explain the pods, such as 30s."
         ),
     ] = "1m",
     port: Annotated[
@@ -58,9 +58,9 @@ def watch(
 ) -> int:
     """Export metrics of Pending pods for Prometheus.
 
-    Reads the cluster at regular intervals, and prints a line for each change. The metrics count
-    Pending pods by workload and cause, and say for how long they have waited and whether preemption
-    or a new node would help. The manual has alert rules. Ends with Ctrl-C or SIGTERM.
+    Follows the cluster, explains its Pending pods at intervals, and prints a line for each change.
+    The metrics count them by workload and cause, and say for how long they have waited and whether
+    preemption or a new node would help. The manual has alert rules. Ends with Ctrl-C or SIGTERM.
 
     Examples:
       kschedx watch

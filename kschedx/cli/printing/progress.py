@@ -26,10 +26,16 @@ _FLICKER_SECONDS: Final = 0.2
 """Seconds that a step must run before its progress appears, and between two updates."""
 LOG_SECONDS: Final = 30.0
 """Seconds between two lines of progress in a log."""
-_BEGAN: Final = time.monotonic()
-"""The time at which this module was imported, which counts as the start of the command."""
+_began = time.monotonic()
+"""The start of the command: the import of this module, or the last call of `restart_clock`."""
 _BAR_WIDTH: Final = 20
 _DEFAULT_COLUMNS: Final = 80
+
+
+def restart_clock() -> None:
+    """Take this moment for the start of the command."""
+    global _began
+    _began = time.monotonic()
 
 
 class _Step:
@@ -56,7 +62,7 @@ class _Step:
                 bar = bar or f"[{'#' * (_BAR_WIDTH * done // total):{_BAR_WIDTH}}]"
         if not counts and (placed := tally.placed_pods.count - self._placed_before):
             counts.append(f"{placed:,} simulated {inflect(placed, 'pod', 'pods')} placed")
-        heading = f"{self._doing} ({time.monotonic() - _BEGAN:.0f}s)"
+        heading = f"{self._doing} ({time.monotonic() - _began:.0f}s)"
         return " ".join(filter(None, (heading, bar, printable(", ".join(counts)))))
 
 
@@ -125,7 +131,7 @@ def progress_bar(
         yield no_progress
         return
     step = _Step(doing)
-    delay = max(_BEGAN + QUIET_SECONDS - time.monotonic(), _FLICKER_SECONDS)
+    delay = max(_began + QUIET_SECONDS - time.monotonic(), _FLICKER_SECONDS)
     with _line.taken_by(step), _repeated(lambda: _line.draw(step, stream), delay, _FLICKER_SECONDS):
         yield step.on_progress
 

@@ -11,10 +11,11 @@ import re
 import sys
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import closing, contextmanager, nullcontext, suppress
+from contextvars import ContextVar
 from functools import cache, cached_property, partial
 from importlib import import_module
 from threading import Thread
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 from kschedx.base.errors import KschedxError
 from kschedx.cli.arguments.kubectl_options import overrides_of
@@ -31,7 +32,10 @@ from kschedx.cli.sources.required_input import required_kinds
 if TYPE_CHECKING:
     from kschedx.cli.sources.asking import FindRequests
     from kschedx.input.live.access import ClusterAccess
+    from kschedx.input.live.client import ClusterConnection
     from kschedx.input.live.config_objects import ConfigFinder
+    from kschedx.input.live.follower import Follower
+    from kschedx.input.live.kubeconfig import ResolvedContext
     from kschedx.input.live.link_ends import LinkEndReader
     from kschedx.input.live.lister import PodListener
     from kschedx.input.live.metrics import MetricsReader
@@ -42,6 +46,11 @@ if TYPE_CHECKING:
     from kschedx.replay.apiserver.write import Write
     from kschedx.replay.schedulers.choice import SchedulerChoice
 
+SHARED_FOLLOWER: Final[ContextVar[Callable[[ClusterConnection], Follower | None] | None]] = (
+    ContextVar("shared_follower", default=None)
+)
+"""Under `kschedx shell`, what returns its follower, if that has what a connection would read."""
+
 
 class LiveCluster:
     """The live cluster that the command-line options select.
@@ -51,6 +60,9 @@ class LiveCluster:
 
     def __init__(self, sources: Sources) -> None:
         self._sources = sources
+        self.follower: Follower | None = None
+        """What keeps the lists of one read current for the next, if the command sets it."""
+        self._followed_context: ResolvedContext | None = None
 
     @cached_property
     def access(self) -> ClusterAccess:
@@ -112,6 +124,7 @@ class LiveCluster:
                     events=needs.event_scope,
                     with_operators=needs.reads_operators,
                     listener=listener,
+                    follower=self._follower_for(cluster),
                     api_of=partial(LiveApi, self.access.connect),
                 )
         finally:
@@ -123,6 +136,15 @@ class LiveCluster:
             snapshot = replace(snapshot, find_rights=find_rights)
         names = cloud_names(self.access.resolved_context)
         return replace(snapshot, context_namespace=self.namespace, cloud_names=names)
+
+    def _follower_for(self, cluster: ClusterConnection) -> Follower | None:
+        if self.follower is None:
+            shared = SHARED_FOLLOWER.get()
+            return shared(cluster) if shared else None
+        if self._followed_context != self.access.resolved_context:
+            self.follower.forget()  # the kubeconfig now has other credentials
+            self._followed_context = self.access.resolved_context
+        return self.follower
 
     def metrics_reader(self, snapshot: Snapshot) -> MetricsReader | None:
         """Return a function that reads the pods' actual resource usage from the metrics API.

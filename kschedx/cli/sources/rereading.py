@@ -1,11 +1,12 @@
-"""Rereads the cluster for the long-running commands `watch` and `mcp`.
+"""Gives the current cluster to the long-running commands `watch` and `mcp`.
 
-The input is a live cluster or the files of `-f`. The modification times of files show whether
-reading them again is worthwhile.
+A live cluster is listed once, and then followed. The files of `-f` are read again when their
+modification times change.
 """
 
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
+from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -47,6 +48,11 @@ class Rereader:
         self._display = display
         self._autoscaler = autoscaler
         self._cluster = LiveCluster(sources)
+        if self.is_live:
+            from kschedx.input.live.follower import Follower
+            from kschedx.input.live.watches import Watches
+
+            self._cluster.follower = Follower(partial(Watches, self._cluster.access.connect))
         self._asking = asking or ServerQueryOptions()
         # Load the kubeconfig now, so that a later `kubectl config use-context` does not switch the
         # cluster. If that fails, the first read reports the error.
@@ -94,7 +100,7 @@ class Rereader:
     def read(
         self, needs: Needs, on_raw: Callable[[Snapshot], None] = lambda _: None
     ) -> tuple[Snapshot, Setup]:
-        """Read the cluster again, as `read_cluster_and_setup` does.
+        """Return the cluster as it is now, as `read_cluster_and_setup` does.
 
         The snapshot's notes are printed only on the first read. Callers should drop the previous
         snapshot first, so that its memory can be freed. Raises KschedxError if the input cannot be

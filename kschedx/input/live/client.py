@@ -16,13 +16,14 @@ import os
 import ssl
 import sys
 import tempfile
-from collections.abc import Collection, Generator, Iterable, Iterator, Mapping
+from collections.abc import Callable, Collection, Generator, Iterable, Iterator, Mapping
 from contextlib import suppress
 from functools import partial
 from http import HTTPStatus
 from importlib.util import find_spec, module_from_spec
 from itertools import islice
 from pathlib import Path
+from select import select
 from typing import TYPE_CHECKING, Any, Final, Literal
 from urllib.parse import SplitResult, unquote, urlencode, urljoin, urlsplit
 
@@ -48,6 +49,10 @@ MAX_ANSWER_BYTES: Final = 2**34
 """Maximum size of one response. It can be large because long responses are streamed."""
 _PIECE_BYTES: Final = 64 << 10
 """Size of each read. urllib3 waits for this many compressed bytes before it returns any."""
+_MAX_LINE_BYTES: Final = 16 << 20
+"""Maximum size of a watch's event. By default, etcd stores no object of more than 1.5 MiB."""
+_INHERITED_SECONDS: Final = 2.0
+"""How long the first answer may take on connections that have been idle in another process."""
 _CONNECT_SECONDS: Final = 10.0
 _READ_SECONDS: Final = 60.0
 _MAX_REDIRECTS: Final = 10
@@ -69,6 +74,17 @@ class HttpResponse(Record):
     """
 
 
+class Identity(Record):
+    """Who sends requests to which server. It has secrets: never print it."""
+
+    server: ClusterEntry
+    certificate: bytes
+    headers: tuple[tuple[str, str], ...]
+
+    def __repr__(self) -> str:
+        return "Identity(...)"
+
+
 class NoAnswerError(Exception):
     """Error for a connection that failed or timed out. A retry may succeed."""
 
@@ -77,6 +93,47 @@ class NoAnswerError(Exception):
         self.problem = problem
         """The error to show to the user if all retries fail."""
         self.timed_out = timed_out
+
+
+class EventStream:
+    """The response to a watch. Iterating yields its lines, and raises NoAnswerError at a cut."""
+
+    def __init__(
+        self, response: BaseHTTPResponse, error_for: Callable[[Exception], NoAnswerError]
+    ) -> None:
+        self.status = response.status
+        self._response = response
+        self._error_for = error_for
+
+    def __iter__(self) -> Iterator[bytes]:
+        rest = b""
+        try:
+            # Iterating over the response itself would hold lines back until a block is full.
+            while piece := self._response.read1(_PIECE_BYTES):
+                *lines, rest = (rest + piece).split(b"\n")
+                yield from lines
+                if len(rest) > _MAX_LINE_BYTES:
+                    break
+        except Exception as error:  # Hide any error: its text may contain the request.
+            raise self._error_for(error) from None
+        if rest:
+            yield rest
+
+    @property
+    def has_unread_bytes(self) -> bool:
+        """Whether bytes or the end of the connection have arrived. Any thread may ask."""
+        try:
+            return bool(select([self._response], [], [], 0)[0])
+        except OSError, ValueError, AttributeError:  # the reading thread has just closed it
+            return True
+
+    def interrupt(self) -> None:
+        """Make the reading thread see the end of the connection."""
+        with suppress(OSError, ValueError, RuntimeError):  # it has ended already
+            self._response.shutdown()
+
+    def close(self) -> None:
+        self._response.close()
 
 
 class ClusterConnection:
@@ -105,12 +162,26 @@ class ClusterConnection:
         self._client: Any = _create_client(target, login, proxy)
         self._timeouts = (request_seconds or _CONNECT_SECONDS, request_seconds or _READ_SECONDS)
         """The timeouts for connecting and for the whole response. Infinity means no timeout."""
+        self._may_be_silent = False
 
     def __repr__(self) -> str:
         return f"Cluster({self.display_name})"
 
     def close(self) -> None:
         self._client.close()
+
+    def identity(self) -> Identity:
+        """Return the server and the credentials. Raises KschedxError if there are none."""
+        login = self._login
+        return Identity(self._target.cluster_entry, login.certificate(), tuple(login.headers()))
+
+    def take_over(self, other: ClusterConnection) -> None:
+        """Use the open connections of `other`, which saves their handshakes.
+
+        It must have the same server and client certificate.
+        """
+        self._client = other._client
+        self._may_be_silent = True
 
     def get(
         self, path: str, *, accept: str = "application/json", seconds: float | None = None
@@ -123,8 +194,23 @@ class ClusterConnection:
         retry may succeed, otherwise KschedxError.
         """
         headers = self._headers(accept)
+        url = self._target.cluster_entry.url + path
+        if not self._may_be_silent:
+            return self._read(self._send_get(url, headers, seconds), headers)
+        try:
+            return self._read(self._send_get(url, headers, _INHERITED_SECONDS), headers)
+        except NoAnswerError:
+            self._client.pool_manager.clear()  # so that a retry gets a new connection
+            raise
+        finally:
+            self._may_be_silent = False
+
+    def watch(self, path: str, seconds: float) -> EventStream:
+        """Begin a watch, which has to end within `seconds`. Raises the same errors as `get`."""
+        headers = self._headers("application/json")
+        headers.discard("Accept-Encoding")  # a proxy that compresses would hold events back
         response = self._send_get(self._target.cluster_entry.url + path, headers, seconds)
-        return self._read(response, headers)
+        return EventStream(response, self._no_answer_error)
 
     def dry_run(
         self,

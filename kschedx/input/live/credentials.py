@@ -59,6 +59,7 @@ class Login:
         self._read = _credentials_reader(self._user, target)
         self._lock = threading.Lock()
         self._current: Credentials | None = None
+        self._failure: KschedxError | None = None
         provider = self._user.auth_provider
         renewable = provider is not None and "refresh-token" in provider.config
         self.hint = _RENEW_OIDC if renewable else "log in again, as for kubectl"
@@ -73,10 +74,18 @@ class Login:
 
         Raises KschedxError on failure.
         """
+        earlier_failure = self._failure
         with self._lock:
+            # The requests that have waited share a failure: a plugin may open a browser each time.
+            if self._failure is not None and self._failure is not earlier_failure:
+                raise self._failure
             current = self._current
             if current is None or time.time() >= current.expires_at:
-                current = self._current = self._read()
+                try:
+                    current = self._current = self._read()
+                except KschedxError as error:
+                    self._failure = error
+                    raise
             return current
 
     def certificate(self) -> bytes:

@@ -44,6 +44,9 @@ class _TimedStream(io.RawIOBase):
     def readable(self) -> bool:
         return True
 
+    def fileno(self) -> int:
+        return self._stream.fileno()
+
     def readinto(self, buffer: Any) -> int | None:
         seconds_left = self._deadline - time.monotonic()
         if seconds_left <= 0:

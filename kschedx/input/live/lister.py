@@ -29,10 +29,11 @@ from __future__ import annotations
 import time
 from collections.abc import Callable, Mapping, Sequence
 from email.utils import parsedate_to_datetime
-from functools import cache, partial
+from functools import partial
 from http import HTTPStatus
 from itertools import chain
-from typing import Any, Final, Protocol, cast
+from operator import call
+from typing import TYPE_CHECKING, Any, Final, Protocol, cast
 from urllib.parse import quote, urlencode
 
 import msgspec
@@ -42,7 +43,6 @@ from kschedx.base.record import Record
 from kschedx.base.words import OnProgress, no_progress
 from kschedx.input.files.old_versions import may_need_conversion
 from kschedx.input.files.parts import PART_BYTES, ListParts, NotStreamableError
-from kschedx.input.files.sources import Document
 from kschedx.input.live import discovery
 from kschedx.input.live.client import (
     CONNECTIONS,
@@ -50,6 +50,7 @@ from kschedx.input.live.client import (
     HttpResponse,
     NoAnswerError,
 )
+from kschedx.input.live.pages import Originals, Page, PageDecoder, decode_meta, items_decoder
 from kschedx.input.live.retries import (
     FORBIDDEN,
     MAX_CUSTOM_TRIES,
@@ -63,6 +64,7 @@ from kschedx.input.live.retries import (
     header,
     read_whole_body,
 )
+from kschedx.input.live.threads import in_parallel
 from kschedx.model.api.event import Event
 from kschedx.model.api.lease import NODE_LEASE_NAMESPACE, Lease
 from kschedx.model.api.meta import Object
@@ -72,10 +74,9 @@ from kschedx.model.api.other_object import OtherObject
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.webhooks import ValidatingAdmissionPolicy, ValidatingAdmissionPolicyBinding
 from kschedx.model.snapshot.kinds import Kind
-from kschedx.model.snapshot.managed_fields import MANAGED_FIELDS_SUMMARIZERS
-from kschedx.model.snapshot.other_objects import reduce_to_other_object
-from kschedx.model.snapshot.quoted_commands import needs_original
-from kschedx.model.snapshot.snapshot import Original, key_of
+
+if TYPE_CHECKING:
+    from kschedx.input.live.follower import Follower
 
 ESSENTIAL_KINDS: Final[tuple[type[Object], ...]] = (Pod, Node)
 """Kinds without which scheduling cannot be evaluated at all."""
@@ -90,8 +91,6 @@ MAX_SELECTED_ITEMS: Final = 5000
 _HANDSHAKE_SECONDS: Final = 0.002
 """The assumed cost of one TLS handshake. See `Lister.connections`."""
 _MIN_CONNECTIONS: Final = 3
-_SHORT_BYTES: Final = 1024
-"""Size below which a response is first checked for being an empty list."""
 
 _VERSIONS: Final[Mapping[str, tuple[str, ...]]] = {
     "gateway.networking.k8s.io": ("v1", "v1beta1", "v1alpha2"),
@@ -167,27 +166,6 @@ def join_results(kind: Kind, results: Sequence[ListResult]) -> ListResult:
     return ListResult(kind, objects, max(result.failure_reason for result in results))
 
 
-class _ListMeta(msgspec.Struct, frozen=True, rename="camel"):
-    continue_: str = msgspec.field(name="continue", default="")
-    remaining_item_count: int | None = None
-
-
-class _Page[T](msgspec.Struct, frozen=True):
-    items: tuple[T, ...]
-    metadata: _ListMeta = _ListMeta()
-
-
-class _AnyPage(msgspec.Struct, frozen=True):
-    """What makes a reply a list. Go writes null for no items."""
-
-    items: tuple[msgspec.Raw, ...] | None
-    metadata: _ListMeta = _ListMeta()
-
-
-class _PageWithoutItems(msgspec.Struct, frozen=True):
-    metadata: _ListMeta = _ListMeta()
-
-
 class _VersionInfo(msgspec.Struct, rename="camel"):
     git_version: str = ""
 
@@ -214,7 +192,7 @@ def read_names(
         answer = cluster.get(path, accept=_METADATA_ONLY, seconds=seconds)
         if answer.status != HTTPStatus.OK:
             return names
-        page = _page_decoder(Object)(read_whole_body(answer, cluster.display_name))
+        page = items_decoder(Object)(read_whole_body(answer, cluster.display_name))
         names += [(item.namespace, item.name) for item in page.items]
         if not page.metadata.continue_:
             return names
@@ -230,8 +208,11 @@ class Lister(RetryingReader):
         sleep: Callable[[float], None] = time.sleep,
         progress: OnProgress = no_progress,
         listener: PodListener | None = None,
+        follower: Follower | None = None,
     ) -> None:
+        """A `follower` has lists in memory, which then cost no request, and gets the others."""
         super().__init__(transport, sleep)
+        self._follower = follower
         self._progress = progress
         self._listener = listener
         self._version: str | None = None
@@ -243,7 +224,7 @@ class Lister(RetryingReader):
         """Why each list has failed for a passing reason, by the name of its kind."""
         self.served: discovery.Discovery | None = None
         """The kinds that the server serves; None until `discover` has succeeded."""
-        self.originals: dict[tuple[type[Object], str], Original] = {}
+        self.originals: Originals = {}
         """The listed objects with all their fields, for `Snapshot.original_documents`."""
 
     @property
@@ -251,6 +232,32 @@ class Lister(RetryingReader):
         """The number of requests to send at once: as many TLS handshakes as fit in a round trip."""
         handshakes = self._fastest_round_trip / _HANDSHAKE_SECONDS
         return int(max(_MIN_CONNECTIONS, min(CONNECTIONS, handshakes)))
+
+    def begin(self) -> tuple[str | None, str]:
+        """Do what `version` and `discover` do, and bring the follower up to date.
+
+        All that takes one round trip. Return the result of `version`.
+        """
+        paths = self._follower.lists_of_pods if self._follower else ()
+        tests = (partial(self._may_list_pods, path) for path in paths)
+        steps: list[Callable[[], Any]] = [self.version, self.discover, *tests]
+        version, _, *rights = in_parallel(call, steps, len(steps))
+        if self._follower is not None:
+            # A watch is authorized only at its start, and does not notice a silent connection.
+            if self.has_lost_connection or not all(rights):
+                self._follower.forget()
+            self._follower.catch_up()
+        return cast("tuple[str | None, str]", version)
+
+    def _may_list_pods(self, path: str) -> bool:
+        # The server has an index of pods by node, so the empty answer costs it nothing.
+        query = urlencode({"resourceVersion": 0, "fieldSelector": "spec.nodeName=-"})
+        name = self._transport.display_name
+        try:
+            self.get(f"{path}?{query}", lambda answer: decode_meta(read_whole_body(answer, name)))
+        except UnreadableError, ExpiredError:
+            return False
+        return True
 
     def version(self) -> tuple[str | None, str]:
         """Return the server's Kubernetes version (None if unknown) and its current time.
@@ -340,7 +347,7 @@ class Lister(RetryingReader):
 
         def decode(answer: HttpResponse) -> Mapping[str, Object]:
             body = read_whole_body(answer, self._transport.display_name)
-            return self._decode_page(b'{"items":[%s]}' % body, kind, old=False)[1]
+            return self._keep(PageDecoder(kind, self._transport.display_name).one(body))
 
         try:
             return ListResult(kind, self.get(f"{kind.list_url_path()}/{quote(name, '')}", decode))
@@ -367,14 +374,22 @@ class Lister(RetryingReader):
         if path in self._forbidden_paths:
             return ListResult(kind, None, FORBIDDEN, namespace)
         selection = {"fieldSelector": selector} if selector else {}
-        try:
+        decoder = PageDecoder(kind, self._transport.display_name)
+
+        def read() -> Page:
             if all_pages:
-                objects = self._read_pages(path, {"limit": PAGE_ITEMS, **selection}, kind)
-                return ListResult(kind, objects, namespace=namespace)
+                return self._read_pages(path, {"limit": PAGE_ITEMS, **selection}, decoder)
             page_path = f"{path}?{urlencode({'limit': MAX_SELECTED_ITEMS, **selection})}"
-            decode = partial(self._decode_whole_response, kind=kind, old=False)
-            meta, objects = self.get(page_path, decode, MAX_CUSTOM_TRIES)
-            return ListResult(kind, objects, LIST_TRUNCATED if meta.continue_ else "", namespace)
+            return self.get(page_path, partial(self._decode_whole, decoder), MAX_CUSTOM_TRIES)
+
+        try:
+            # Events change all the time, and a selection serves only one question.
+            if self._follower and not selector and kind.type_or_deferred is OtherObject:
+                page = self._follower.list(path, "", decoder, read)
+            else:
+                page = read()
+            reason = LIST_TRUNCATED if page.meta.continue_ else ""
+            return ListResult(kind, self._keep(page), reason, namespace)
         except UnreadableError as error:
             if str(error) == FORBIDDEN:
                 self._forbidden_paths.add(path)
@@ -384,9 +399,23 @@ class Lister(RetryingReader):
                 self._record_failure(kind.name, error)
             return ListResult(kind, None, LIST_FAILED, namespace)
 
+    def _keep(self, page: Page) -> Mapping[str, Object]:
+        """Keep the originals of a list, and return its objects."""
+        self.originals.update(page.originals)
+        return page.objects
+
     def _read_list(self, path: str, kind: Kind, name: str) -> Mapping[str, Object]:
-        """Read a whole list, and start again if it expires. An empty `name` means all objects."""
-        selector = f"metadata.name={name}" if name else _SELECTORS.get(kind.type_if_loaded)
+        """Return a whole list. An empty `name` means all objects."""
+        selector = f"metadata.name={name}" if name else _SELECTORS.get(kind.type_if_loaded, "")
+        is_old = may_need_conversion(path.removeprefix("/apis/").rpartition("/")[0])
+        decoder = PageDecoder(kind, self._transport.display_name, is_old)
+        read = partial(self._request_list, path, selector, decoder)
+        return self._keep(
+            self._follower.list(path, selector, decoder, read) if self._follower else read()
+        )
+
+    def _request_list(self, path: str, selector: str, decoder: PageDecoder) -> Page:
+        """Request a whole list, and start again if it expires."""
         selection = {"fieldSelector": selector} if selector else {}
         in_pages = {"limit": PAGE_ITEMS}
         # Like the scheduler itself, read what the server holds in memory; etcd would be much
@@ -394,37 +423,37 @@ class Lister(RetryingReader):
         from_cache = {**in_pages, "resourceVersion": 0}
         for query in (from_cache, in_pages, in_pages, {}):
             try:
-                return self._read_pages(path, {**query, **selection}, kind)
+                return self._read_pages(path, {**query, **selection}, decoder)
             except ExpiredError:
                 continue
         raise KschedxError(
             "list-expired",
-            f"{self._transport.display_name}: the list of {kind.plural} keeps expiring",
+            f"{self._transport.display_name}: the list of {decoder.kind.plural} keeps expiring",
         )
 
-    def _read_pages(self, path: str, query: Mapping[str, Any], kind: Kind) -> Mapping[str, Object]:
-        """Follow a list's continue tokens to its last page, and return all objects by key."""
+    def _read_pages(self, path: str, query: Mapping[str, Any], decoder: PageDecoder) -> Page:
+        """Follow a list's continue tokens to its last page, and return all pages as one."""
+        kind = decoder.kind
         objects: dict[str, Object] = {}
-        old = may_need_conversion(path.removeprefix("/apis/").rpartition("/")[0])
+        originals: Originals = {}
         # The server's cache may ignore the limit, and send the whole list in one response.
-        decode = (
-            self._decode_streaming if "resourceVersion" in query else self._decode_whole_response
-        )
+        decode = self._decode_streaming if "resourceVersion" in query else self._decode_whole
         tries = MAX_CUSTOM_TRIES if kind.is_custom or kind.type_or_deferred is Event else MAX_TRIES
         seen_tokens: set[str] = set()
         while True:
             page_path = f"{path}?{urlencode(query)}" if query else path
-            meta, items = self.get(page_path, partial(decode, kind=kind, old=old), tries)
-            objects.update(items)
-            remaining = meta.remaining_item_count or 0
+            page = self.get(page_path, partial(decode, decoder), tries)
+            objects.update(page.objects)
+            originals.update(page.originals)
+            remaining = page.meta.remaining_item_count or 0
             self._progress(kind.plural, len(objects), len(objects) + remaining)
-            token = meta.continue_
+            token = page.meta.continue_
             if not token:
-                return objects
+                return Page(page.meta, objects, originals)
             if token in seen_tokens or len(seen_tokens) > MAX_PAGES or len(objects) > MAX_OBJECTS:
                 raise self._endless_list_error(kind)
             seen_tokens.add(token)
-            decode = self._decode_whole_response
+            decode = self._decode_whole
             query = {**query, "continue": token}
             query.pop("resourceVersion", None)  # the token already contains one
 
@@ -433,98 +462,39 @@ class Lister(RetryingReader):
             "list-endless", f"{self._transport.display_name}: the list of {kind.plural} never ends"
         )
 
-    def _decode_whole_response(
-        self, answer: HttpResponse, kind: Kind, *, old: bool
-    ) -> tuple[_ListMeta, Mapping[str, Object]]:
+    def _decode_whole(self, decoder: PageDecoder, answer: HttpResponse) -> Page:
         """Read a response to its end, and decode it as one page."""
-        return self._decode_page(
-            read_whole_body(answer, self._transport.display_name), kind, old=old
-        )
+        return decoder.page(read_whole_body(answer, self._transport.display_name))
 
-    def _decode_streaming(
-        self, answer: HttpResponse, kind: Kind, *, old: bool
-    ) -> tuple[_ListMeta, Mapping[str, Object]]:
+    def _decode_streaming(self, decoder: PageDecoder, answer: HttpResponse) -> Page:
         """Decode a list response of any length, streaming it while it arrives."""
         if len(answer.body) < PART_BYTES:
-            return self._decode_whole_response(answer, kind, old=old)
+            return self._decode_whole(decoder, answer)
+        kind = decoder.kind
         objects: dict[str, Object] = {}
+        originals: Originals = {}
 
-        def decode(part: memoryview) -> Mapping[str, Object]:
-            return self._decode_page(b"".join((parts.start, part, b"}")), kind, old=old)[1]
+        def decode(part: memoryview) -> Page:
+            return decoder.page(b"".join((parts.start, part, b"}")))
 
         listener = self._listener if kind.type_or_deferred is Pod else None
         parts = ListParts(chain((answer.body,), answer.remaining_chunks), decode)
         try:
-            for items in parts:
-                objects.update(items)
+            for page in parts:
+                objects.update(page.objects)
+                originals.update(page.originals)
                 if len(objects) > MAX_OBJECTS:
                     raise self._endless_list_error(kind)
                 self._progress(kind.plural, len(objects), 0)
                 if listener is not None:
-                    listener.add(cast("Mapping[str, Pod]", items), self._version)
+                    listener.add(cast("Mapping[str, Pod]", page.objects), self._version)
         except (NotStreamableError, NoAnswerError) as error:
             if listener is not None:
                 listener.discard()
             # On a slow connection, the server ends a long response after a minute. Start again
             # with pages, each of which takes less time.
             raise ExpiredError from error
-        return msgspec.json.decode(parts.outer, type=_PageWithoutItems).metadata, objects
-
-    def _decode_page(
-        self, body: bytes, kind: Kind, *, old: bool
-    ) -> tuple[_ListMeta, Mapping[str, Object]]:
-        """Decode one page into its metadata and its objects by key.
-
-        `old` means that the objects may need conversion from an old API version. Raises DecodeError
-        if the page is no list.
-        """
-        if kind.type_or_deferred is OtherObject:  # a custom kind for which kschedx has no type
-            plain = _page_decoder(dict)(body)
-            names = (kind.plural, *kind.short_names)
-            others = (
-                reduce_to_other_object(kind.api_version, kind.kind, listed, names)
-                for listed in plain.items
-            )
-            return plain.metadata, {key_of(other): other for other in others if other}
-        try:
-            # Most lists are empty, and the decoder for a kind takes long to build.
-            if len(body) < _SHORT_BYTES and not (short_page := _decode_raw_page(body)).items:
-                return short_page.metadata, {}
-            needs_conversion = old and _decode_raw_page(body).items
-            page = None if needs_conversion else _page_decoder(kind.type)(body)
-        except msgspec.ValidationError:  # such as null in a list
-            page = None
-        if page is None:
-            # The reader of files is slower, but it converts old versions and tolerates more.
-            head = msgspec.json.decode(body, type=_AnyPage)
-            if not head.items:
-                return head.metadata, {}
-            from kschedx.input.files.builder import SnapshotBuilder
-            from kschedx.input.files.decode import read_document
-
-            builder = SnapshotBuilder()
-            builder.reads_link_ends = True
-            read_document(Document(f"{self._transport.display_name}: {kind.plural}", body), builder)
-            snapshot = builder.snapshot()
-            self.originals.update(snapshot.original_documents)
-            return head.metadata, snapshot.all(kind.type)
-        keys = [kind.key(item.metadata.name, item.metadata.namespace) for item in page.items]
-        items = page.items
-        # Keep the facts that only the raw managedFields have.
-        if kind.type in MANAGED_FIELDS_SUMMARIZERS:
-            items = tuple(
-                map(
-                    MANAGED_FIELDS_SUMMARIZERS[kind.type],
-                    items,
-                    _decode_raw_page(body).items,
-                    strict=False,
-                )
-            )
-        if kind.is_kept_whole or any(map(needs_original, items)):
-            for key, item, raw in zip(keys, items, _decode_raw_page(body).items, strict=True):
-                if kind.is_kept_whole or needs_original(item):
-                    self.originals[kind.type, key] = bytes(raw)
-        return page.metadata, dict(zip(keys, items, strict=True))
+        return Page(decode_meta(parts.outer), objects, originals)
 
     def _record_failure(self, name: str, error: KschedxError | ExpiredError) -> None:
         """Remember why a list has failed, unless the reason is a lasting one."""
@@ -532,11 +502,3 @@ class Lister(RetryingReader):
             self.failed_reads[name] = f"{self._transport.display_name}: the list has expired"
         elif not isinstance(error, BadRequestError):
             self.failed_reads[name] = error.message
-
-
-@cache
-def _page_decoder(kind: Any) -> Callable[[bytes], _Page[Object]]:
-    return msgspec.json.Decoder(_Page[kind]).decode
-
-
-_decode_raw_page: Final = msgspec.json.Decoder(_Page[msgspec.Raw]).decode

@@ -1,4 +1,4 @@
-"""Asks a live cluster what the user may do, as `kubectl auth can-i` does.
+"""Asks a live cluster who the user is and what they may do, as `kubectl auth can-i` does.
 
 Every user may send these reviews, and the API server stores nothing.
 """
@@ -44,6 +44,21 @@ class _AccessReview(msgspec.Struct, frozen=True):
     status: _AccessStatus
 
 
+class UserInfo(msgspec.Struct, frozen=True):
+    """What RBAC knows of a user."""
+
+    username: str
+    groups: frozenset[str] = frozenset()
+
+
+class _UserStatus(msgspec.Struct, frozen=True, rename="camel"):
+    user_info: UserInfo
+
+
+class _UserReview(msgspec.Struct, frozen=True):
+    status: _UserStatus
+
+
 def read_rights(connect: Callable[[], ClusterConnection], namespace: str) -> Rights | None:
     """Return the user's rights in a namespace; None unless the server lists all of them.
 
@@ -87,10 +102,19 @@ def is_allowed(cluster: ClusterConnection, verb: str, right: NeededRight) -> boo
         return None
 
 
-def _send_review(cluster: ClusterConnection, kind: str, spec: object) -> bytes:
-    body = (
-        "application/json",
-        msgspec.json.encode({"apiVersion": _VERSION, "kind": kind, "spec": spec}),
-    )
-    answer = cluster.dry_run("POST", f"/apis/{_VERSION}/{kind.lower()}s", body, {})
+def who_am_i(cluster: ClusterConnection) -> UserInfo | None:
+    """Return the user that the server sees, as `kubectl auth whoami` does; None if unknown."""
+    try:
+        content = _send_review(cluster, "SelfSubjectReview", None, "authentication.k8s.io/v1")
+        return msgspec.json.decode(content, type=_UserReview).status.user_info
+    except KschedxError, NoAnswerError, msgspec.DecodeError, RecursionError:
+        return None
+
+
+def _send_review(
+    cluster: ClusterConnection, kind: str, spec: object, version: str = _VERSION
+) -> bytes:
+    review = {"apiVersion": version, "kind": kind} | ({"spec": spec} if spec else {})
+    body = ("application/json", msgspec.json.encode(review))
+    answer = cluster.dry_run("POST", f"/apis/{version}/{kind.lower()}s", body, {})
     return read_whole_body(answer, cluster.display_name)

@@ -15,7 +15,7 @@ The settings in operators' resources are not read for `why` about a pod, or for 
 
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from functools import partial
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 from kschedx.base.deferred import DeferredClass
 from kschedx.base.errors import RIGHTS_HINT, KschedxError
@@ -56,6 +56,9 @@ from kschedx.model.snapshot.quoted_commands import with_commands_hidden
 from kschedx.model.snapshot.served_api import UNKNOWN_API, ServedApi
 from kschedx.model.snapshot.snapshot import Snapshot
 
+if TYPE_CHECKING:
+    from kschedx.input.live.follower import Follower
+
 _MAX_KINDS_NAMED: Final = 3
 """Maximum number of unread kinds that one note lists by name."""
 _LARGEST_FIRST: Final = ("pods", "replicasets", "nodes", "controllerrevisions", "jobs")
@@ -79,6 +82,7 @@ def read_cluster(  # noqa: PLR0913 - what a command needs of the cluster
     events: EventScope | None = None,
     with_operators: bool = True,
     listener: PodListener | None = None,
+    follower: Follower | None = None,
     api_of: Callable[[Discovery], ServedApi] = lambda _: UNKNOWN_API,
 ) -> Snapshot:
     """Read every object that affects scheduling, without applying kschedx's defaults.
@@ -92,10 +96,10 @@ def read_cluster(  # noqa: PLR0913 - what a command needs of the cluster
 
     `events` says for which pods to read Events. With None, only the Events on pods that could not
     be created are read. Operators' custom resources are read only if `with_operators` is set.
+    The lists that a `follower` has are not requested.
     """
-    lister = Lister(cluster, progress=progress, listener=listener)
-    version, taken_at = lister.version()
-    lister.discover()
+    lister = Lister(cluster, progress=progress, listener=listener, follower=follower)
+    version, taken_at = lister.begin()
     skipped = _kinds_to_skip(lister, with_events=events is not None, with_operators=with_operators)
     wanted = (
         kind

@@ -113,6 +113,8 @@ class RetryingReader:
         self._sleep = sleep
         self._fastest_round_trip = math.inf
         """The seconds that the fastest request took; infinite until the server has responded."""
+        self.has_lost_connection = False
+        """Whether an attempt has got no answer, even if a later one has."""
 
     def get[T](
         self,
@@ -194,6 +196,7 @@ class RetryingReader:
                 if not may_pass(answer):
                     return decode(answer)
             except NoAnswerError as error:
+                self.has_lost_connection = True
                 timeouts += error.timed_out
                 # An infinite round trip means that the server has never responded.
                 is_unreachable = self._fastest_round_trip == math.inf and attempt >= MAX_FIRST_TRIES
