@@ -162,7 +162,10 @@ def add_fixes(finding: Finding, *, lacks_node: bool = False) -> Finding:
             isinstance(finding.facts, AssessedRollout)
             and finding.facts.result.worst_rollout.outcome.is_problem
         ):
-            finding = _refine_stuck_rollout(finding, fixes)
+            from kschedx.findings.raised_requests import with_raised_request_blamed
+
+            result = finding.facts.result
+            finding = with_raised_request_blamed(_refine_stuck_rollout(finding, fixes), result)
     return replace(finding, facts=None, search=None)
 
 

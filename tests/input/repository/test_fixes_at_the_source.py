@@ -1,5 +1,7 @@
 """A fix mends the line that is wrong, says so once, and does not hide the mistake."""
 
+import json
+
 import pytest
 
 from tests.input.repository.trees import (
@@ -14,6 +16,7 @@ from tests.input.repository.trees import (
     write,
 )
 from tests.lines import fix_result
+from tests.replay.simulate import clusters
 
 pytestmark = [needs_git, needs_programs]
 CHANGE = ".", "--no-cluster", "--base-ref", "HEAD"
@@ -148,3 +151,42 @@ def test_the_same_mistake_in_two_containers_gets_the_line_of_each():
     assert texts_of(findings[0]["fixes"][0], "In git") == [
         f"change app/all.yaml:{first} and app/all.yaml:{second}"
     ]
+
+
+@pytest.mark.parametrize(
+    ("has_quota", "cause"),
+    [(True, "raises the cpu request of container c from 500m to 5"), (False, "up from 0.5")],
+    ids=["quota", "no-node"],
+)
+def test_a_typo_in_a_values_file_is_named_with_its_old_value_at_its_line(has_quota, cause):
+    web = workload(container={"name": "c", "resources": {"requests": {"cpu": "CPU"}}}, replicas=2)
+    chart = {
+        "app/Chart.yaml": "apiVersion: v2\nname: app\nversion: 1.0.0\n",
+        "app/templates/all.yaml": as_yaml(web).replace("CPU", "{{ .Values.cpu }}"),
+    }
+    running = clusters.deployment("web", "500m", "n1", "n1")
+    quota = {"apiVersion": "v1", "kind": "ResourceQuota", "spec": {"hard": {"requests.cpu": "4"}}}
+    quota["metadata"] = {"name": "compute"}
+    objects = [*running, *([quota] if has_quota else [])]
+    for item in objects:
+        item["metadata"]["namespace"] = "prod"
+    commit(chart | {"app/values.yaml": "owner: growers\ncpu: 500m\n"})
+    write({"app/values.yaml": "owner: growers\ncpu: 5\n"})
+    write({"../cluster.yaml": as_yaml(clusters.node("n1"), *objects)})
+    arguments = "app", "--complete", "--base-ref", "HEAD"
+
+    _, screen, _ = check(*arguments)
+    _, annotations, _ = check(*arguments, "-o", "github")
+    _, sarif, _ = check(*arguments, "-o", "sarif")
+
+    assert "--> app/values.yaml:2:1" in screen
+    assert cause in screen
+    assert "file=app/values.yaml,line=2" in annotations
+    assert cause in annotations
+    (result,) = json.loads(sarif)["runs"][0]["results"]
+    place = result["locations"][0]["physicalLocation"]
+    assert (place["artifactLocation"]["uri"], place["region"]["startLine"]) == (
+        "app/values.yaml",
+        2,
+    )
+    assert cause in result["message"]["text"]
