@@ -348,3 +348,4 @@ def test_a_missing_service_is_said_to_be_in_another_namespace(tmp_path, name, is
 
     assert "which does not exist" in screen
     assert ("a Service of that name is in namespace max-nodes" in screen) == is_named
+    assert "Create Service web in namespace route, or name another one in Ingress" in screen

@@ -356,8 +356,14 @@ class Routes(NamedTuple):
             )
         paths = (backend.name_path for backend in _backends(route) if backend.service == name)
         values = tuple(_value_at(route, (*path[:-1], field), meant) for path in paths)
+        repairs: tuple[Repair, ...] = ()
+        if meant:
+            repairs = (Repair(values),)
+        elif not (deleted or replaced):  # otherwise the fix is to take that part of the change back
+            creation = f"create Service {name.name} in namespace {name.namespace}"
+            repairs = (Repair(action=f"{creation}, or name another one in {shown}"),)
         return BrokenLink(
-            (Repair(values),) if meant else (),
+            repairs,
             source=new.source,
             target=new.target,
             stayed_behind=new.source,
