@@ -6,8 +6,10 @@ import re
 
 import pytest
 
+from tests.advice.cards import manifest_of
 from tests.findings import waiting_faults as faults
 from tests.questions import ask
+from tests.replay.simulate import clusters
 
 READY = [{"type": "Ready", "status": "True"}]
 
@@ -349,3 +351,38 @@ def test_a_missing_service_is_said_to_be_in_another_namespace(tmp_path, name, is
     assert "which does not exist" in screen
     assert ("a Service of that name is in namespace max-nodes" in screen) == is_named
     assert "Create Service web in namespace route, or name another one in Ingress" in screen
+
+
+@pytest.mark.parametrize(
+    ("reason", "unready_since", "waits_for", "is_failing"),
+    [
+        ("Unknown", "11:59", "", False),
+        ("Error", "11:59", "", True),
+        ("Unknown", "09:00", "", True),
+        ("Unknown", "11:59", "CreateContainerConfigError", True),
+    ],
+    ids=["restart of the node", "crash", "unready for long", "cannot start again"],
+)
+def test_a_pod_that_restarts_with_its_node_is_not_failing(
+    tmp_path, reason, unready_since, waits_for, is_failing
+):
+    *owners, restarted = clusters.deployment("web", "1", "a")
+    last_exit = {"exitCode": 255, "reason": reason, "finishedAt": "2026-03-02T11:59:00Z"}
+    state = {"running": {"startedAt": "2026-03-02T11:59:30Z"}}
+    status = {"name": "c", "restartCount": 1, "lastState": {"terminated": last_exit}}
+    status["state"] = {"waiting": {"reason": waits_for}} if waits_for else state
+    unready = {"type": "Ready", "status": "False"}
+    unready["lastTransitionTime"] = f"2026-03-02T{unready_since}:00Z"
+    restarted["status"] |= {"conditions": [unready], "containerStatuses": [status]}
+    node = clusters.node("a")
+    node["metadata"]["creationTimestamp"] = "2026-03-02T12:00:00Z"  # the time of the dump
+    file = tmp_path / "dump.json"
+    items = [node, *owners, restarted]
+    file.write_text(json.dumps({"apiVersion": "v1", "kind": "List", "items": items}))
+
+    manifest = tmp_path / "web.json"
+    manifest.write_text(json.dumps(manifest_of(owners[0])))
+
+    for subject in ("--all", str(manifest)):
+        found = found_in(ask("check", subject, "-f", str(file), "--complete", "-o", "json"))
+        assert (("already-failing", "Deployment default/web") in found) == is_failing

@@ -19,6 +19,7 @@ from kschedx.changes.verdicts.risk import Obstacle, RiskTopic
 from kschedx.model.api.storage import PersistentVolumeClaim
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.cluster.admission.pod_creation import creation_refusals
+from kschedx.model.cluster.status.health import restarts_with_its_node
 from kschedx.model.cluster.storage.claims import named_claims
 from kschedx.model.cluster.wording.references import ObjectIdentity, ObjectName
 from kschedx.model.cluster.workloads.pod_counts import workload_state
@@ -72,6 +73,7 @@ def failing_workloads(audit: ChangeResult) -> Iterator[RiskOrigin]:
             live
             for live in pods
             if not (live.ready or live.key in initial.unready_pods.just_started)
+            and not restarts_with_its_node(live.pod, audit.world.cluster)
         ]
         state = workload_state(audit.before, workload, audit.control_plane.server)
         if failing:

@@ -16,6 +16,7 @@ from kschedx.changes.verdicts.risk import Risk, RiskCode, RiskTopic
 from kschedx.model.api.meta import Object
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.cluster.nodes.daemon_pods import describe_misspelled_selector
+from kschedx.model.cluster.status.health import restarts_with_its_node
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.cluster.workloads.ownership import Owner
 from kschedx.model.snapshot.kinds import ROLLED_OUT
@@ -145,6 +146,7 @@ def _why_not_ready(world: World, plane: ControlPlane, keys: Iterable[str], wante
         if (
             live.key not in world.initial.store.pods
             or live.key in world.initial.unready_pods.just_started
+            or (not live.terminating and restarts_with_its_node(live.pod, world.cluster))
         ):
             continue
         if live.terminating:

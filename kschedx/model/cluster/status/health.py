@@ -178,6 +178,26 @@ def _pod_fault(pod: Pod, cluster: ClusterView) -> Fault | None:
     return Fault("is not Ready", "runs, but is not Ready", Origin.of(pod, "status"))
 
 
+def restarts_with_its_node(pod: Pod, cluster: ClusterView) -> bool:
+    """Return whether a pod is not Ready only because its node has just restarted.
+
+    A pod that has been unready for longer does not count, nor one for which the times are unknown.
+    """
+    ready = pod.condition("Ready")
+    unready_seconds = age_of(ready.last_transition_time, cluster.calendar) if ready else None
+    if unready_seconds is None or unready_seconds > _RECOVERY_SECONDS:
+        return False
+    node = cluster.snapshot.get(Node, pod.spec.node_name)
+    if node is not None and node.readiness == "Unknown":
+        return False
+    statuses = (*pod.status.init_container_statuses, *pod.status.container_statuses)
+    reasons = {status.state.waiting.reason for status in statuses if status.state.waiting}
+    if not reasons <= {"ContainerCreating", "PodInitializing"}:
+        return False
+    fault = _pod_fault(pod, cluster)
+    return fault is not None and fault.kind is FaultKind.INTERRUPTED
+
+
 def _find_sandbox_failure(pod: Pod, snapshot: Snapshot) -> ReportedMessage | None:
     """Return the sandbox error of a pod that ran before and cannot restart; otherwise None."""
     states = [status.state for status in pod.status.container_statuses]
