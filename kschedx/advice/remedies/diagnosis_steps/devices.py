@@ -22,6 +22,7 @@ from kschedx.advice.remedies.diagnosis_steps.common_steps import (
 )
 from kschedx.advice.remedies.diagnosis_steps.own_spec import spec_diff
 from kschedx.advice.remedy_kinds import RemedyKind
+from kschedx.base.record import replace
 from kschedx.base.similar import closest_names
 from kschedx.base.words import join_few_names
 from kschedx.diagnosis.diagnoses.devices.claims import (
@@ -40,6 +41,7 @@ from kschedx.diagnosis.diagnoses.devices.shortage import (
     main_obstacle,
 )
 from kschedx.diagnosis.evidence import Evidence
+from kschedx.model.api.devices import ResourceClaim, ResourceClaimTemplate
 from kschedx.model.cluster.wording.printed_commands import kubectl
 from kschedx.replay.engine.causes import devices
 from kschedx.replay.engine.causes.device_findings import (
@@ -56,10 +58,31 @@ from kschedx.rows.row import Label, Row
 
 # The fixes for a device claim that is missing, invalid or not usable for the pod.
 
-_EXAMPLE_CLAIM_SPEC: Final = {
-    "devices": {"requests": [{"name": "device", "exactly": {"deviceClassName": "DEVICE_CLASS"}}]}
-}
-"""The spec of a minimal claim, which the user gets as an example for a missing claim."""
+
+def _class_of_other_claims(evidence: Evidence) -> str:
+    """Return the DeviceClass of all claims and templates in the pod's namespace; "" if not one."""
+    snapshot = evidence.snapshot
+    namespace = evidence.pod.namespace
+    claims = snapshot.all(ResourceClaim).values()
+    templates = snapshot.all(ResourceClaimTemplate).values()
+    specs = [claim.spec for claim in claims if claim.namespace == namespace]
+    specs += (template.spec.spec for template in templates if template.namespace == namespace)
+    classes: set[str] = set()
+    for request in (request for spec in specs for request in spec.devices.requests):
+        classes.update(choice.device_class_name for choice in request.first_available)
+        if request.exactly:
+            classes.add(request.exactly.device_class_name)
+    return classes.pop() if len(classes) == 1 else ""
+
+
+def _with_new_claim(step: ManualStep, kind: str, name: str, evidence: Evidence) -> ManualStep:
+    """Return the step with the example of a minimal ResourceClaim or ResourceClaimTemplate."""
+    device_class = _class_of_other_claims(evidence)
+    request = {"name": "device", "exactly": {"deviceClassName": device_class or "DEVICE_CLASS"}}
+    path = "spec" if kind == ResourceClaim.kind_name else "spec.spec"
+    diff = new_object_diff(kind, name, {"devices": {"requests": [request]}}, path)
+    note = Row(Label.NOTE, "the class is that of the namespace's other claims, so check it")
+    return replace(step, diff=diff, notes=(note,) if device_class else ())
 
 
 def _own_claim_diff(claim_key: str, evidence: Evidence) -> Diff:
@@ -82,15 +105,11 @@ def device_claim_not_created_steps(
         yield edit_step(edit, evidence)
     if diagnosis.exists is False:  # None means that the templates were not read
         action = f"Create ResourceClaimTemplate {diagnosis.template} in namespace {pod.namespace}"
-        diff = new_object_diff(
-            "ResourceClaimTemplate", diagnosis.template, _EXAMPLE_CLAIM_SPEC, "spec.spec"
+        step = ManualStep(
+            action, expected_result="the pod gets its claim", remedy=RemedyKind.CREATE_MISSING
         )
-        yield ManualStep(
-            action,
-            expected_result="the pod gets its claim",
-            remedy=RemedyKind.CREATE_MISSING,
-            diff=diff,
-        ).with_check(
+        step = _with_new_claim(step, ResourceClaimTemplate.kind_name, diagnosis.template, evidence)
+        yield step.with_check(
             checks.get("resourceclaimtemplates", checks.ALL_NAMESPACES_FLAG, look_for="one to copy")
         )
 
@@ -151,24 +170,22 @@ def device_claim_unusable_steps(
         return  # the scheduler has created this claim, and removes it by itself
 
     namespace, _, name = diagnosis.claim.partition("/")
-    diff_by_cause = {
-        devices.DeviceClaimNotFound.code: new_object_diff(
-            "ResourceClaim", name, _EXAMPLE_CLAIM_SPEC
-        ),
-        devices.MappedClaimInUse.code: _own_claim_diff(diagnosis.claim, evidence),
-    }
     action = _ACTION_BY_CAUSE.get(cause, "Correct ResourceClaim {name}, and create it again")
-    yield ManualStep(
+    step = ManualStep(
         action.format(name=name, namespace=namespace),
         confirm_command=kubectl("get", "resourceclaims", "-n", namespace),
         look_for=f"the state of {name}",
-        diff=diff_by_cause.get(cause),
         # For a fault of the driver, the step only reads a log, and so promises no result.
         expected_result=""
         if cause in DRIVER_CAUSE_CODES
         else "the scheduler can use the pod's claim",
         remedy=RemedyKind.CREATE_MISSING,
     )
+    if cause == devices.DeviceClaimNotFound.code:
+        step = _with_new_claim(step, ResourceClaim.kind_name, name, evidence)
+    elif cause == devices.MappedClaimInUse.code:
+        step = replace(step, diff=_own_claim_diff(diagnosis.claim, evidence))
+    yield step
 
 
 def device_claim_full_steps(diagnosis: DeviceClaimFull, evidence: Evidence) -> Iterator[ManualStep]:

@@ -5,7 +5,7 @@ ResourceFlavor" or "read the log of Kueue's controller". A `ManualStep` is one s
 and `AdmissionEvidence` is what is known about the job's Workload and its queues.
 """
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator, Sequence
 from typing import Final
 
 from kschedx.advice.edits.manual import ManualStep
@@ -16,6 +16,11 @@ from kschedx.advice.remedies.queues.manifest_changes import (
     KUEUE_SETTINGS,
     affinity_diff,
     manage_namespace_step,
+)
+from kschedx.advice.remedies.queues.new_kueue_objects import (
+    new_check_spec,
+    new_flavor_spec,
+    new_queue_spec,
 )
 from kschedx.advice.remedy_kinds import RemedyKind
 from kschedx.base.record import replace
@@ -52,19 +57,12 @@ from kschedx.replay.kueue.results import (
 from kschedx.rows.row import Label, Row
 
 ADMINISTRATOR: Final = "the queue's administrator"
-_EXAMPLE_FLAVOR_QUOTAS: Final = {
-    "name": "FLAVOR",
-    "resources": [{"name": "RESOURCE", "nominalQuota": "AMOUNT"}],
+_NEW_SPECS: Final = {
+    "ResourceFlavor": new_flavor_spec,
+    "AdmissionCheck": new_check_spec,
+    "ClusterQueue": new_queue_spec,
 }
-_NEW_SPECS: Final[Mapping[str, Mapping[str, object]]] = {
-    "ResourceFlavor": {"nodeLabels": {"LABEL_OF_ITS_NODES": "VALUE"}},
-    "AdmissionCheck": {"controllerName": "ITS_CONTROLLER"},
-    "ClusterQueue": {
-        "namespaceSelector": {},
-        "resourceGroups": [{"coveredResources": ["RESOURCE"], "flavors": [_EXAMPLE_FLAVOR_QUOTAS]}],
-    },
-}
-"""The spec to show for a missing object of each kind. The user fills in the words in capitals."""
+"""The function that gives the spec to show for a missing object of each kind."""
 
 
 def admission_steps(
@@ -142,7 +140,9 @@ def _steps_for_inactive_queue(evidence: AdmissionEvidence) -> Iterator[ManualSte
     """Yield a step for each object that the ClusterQueue lacks, or that is not active."""
     if evidence.verdict.obstacle is QueueObstacle.NO_CLUSTER_QUEUE:
         name = evidence.queue_name.removeprefix("ClusterQueue ")
-        yield _creation_step("ClusterQueue", [name], "Kueue puts the workload in that queue")
+        yield _creation_step(
+            "ClusterQueue", [name], "Kueue puts the workload in that queue", evidence
+        )
     for inactivity in evidence.inactivity_reasons:
         if inactivity.reason == "AdmissionCheckInactive":
             action = f"Find out why admission check {inactivity.names[0]} is not active"
@@ -154,7 +154,7 @@ def _steps_for_inactive_queue(evidence: AdmissionEvidence) -> Iterator[ManualSte
             result = "the queue becomes active"
             if len(evidence.inactivity_reasons) > 1:
                 result += ", unless its other faults remain"
-            yield _creation_step(kind, inactivity.names, result)
+            yield _creation_step(kind, inactivity.names, result, evidence)
 
 
 def _steps_for_invalid_requests(
@@ -272,13 +272,18 @@ def _steps_for_used_quota(evidence: AdmissionEvidence) -> Iterator[ManualStep]:
             return
 
 
-def _creation_step(kind: str, names: Sequence[str], result: str) -> ManualStep:
+def _creation_step(
+    kind: str, names: Sequence[str], result: str, evidence: AdmissionEvidence
+) -> ManualStep:
     """Return the advice to create missing objects of Kueue. `result` says what that achieves."""
     action = f"Create {noun_and_names(kind, names)}"
-    ask = Row(Label.ASK, ADMINISTRATOR)
-    diff = new_object_diff(kind, names[0], _NEW_SPECS[kind])
+    rows = [Row(Label.ASK, ADMINISTRATOR)]
+    spec = _NEW_SPECS[kind](evidence.snapshot)
+    if spec.copied:
+        rows.append(Row(Label.NOTE, f"this copies {spec.copied} of each other {kind}, so check it"))
+    diff = new_object_diff(kind, names[0], spec.fields)
     return ManualStep(
-        action, (ask,), expected_result=result, remedy=RemedyKind.CREATE_MISSING, diff=diff
+        action, tuple(rows), expected_result=result, remedy=RemedyKind.CREATE_MISSING, diff=diff
     ).with_check(checks.get(f"{kind.lower()}.kueue.x-k8s.io", "-o", "yaml", look_for="one to copy"))
 
 
