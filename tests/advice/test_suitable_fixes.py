@@ -1,5 +1,6 @@
 """A fix suits its cluster: it removes the named cause, takes known values, and covers the card."""
 
+import copy
 import json
 import re
 from pathlib import Path
@@ -200,3 +201,23 @@ def test_job_is_suspended_although_fixes_that_a_rule_holds_back_were_found_first
     card = asked(items, "simulate-upgrade", "sts/zk", "-n", "data")
 
     assert [fix.codes for fix in card.shown] == ["hold-pods", "add-node"]
+
+
+@pytest.mark.parametrize("command", ["why", "preempt"])
+def test_smallest_quota_that_lets_a_job_preempt_is_offered_beside_one_that_evicts_nobody(command):
+    cluster = Path(__file__).parents[1] / "fixtures/kueue/06-preemption-not-allowed/cluster.yaml"
+    documents = filter(None, yaml.safe_load_all(cluster.read_text()))
+    items = [item for document in documents for item in document.get("items", [document])]
+    for item in items:
+        if item["kind"] == "Node":
+            item["status"]["allocatable"] |= {"cpu": "640", "nvidia.com/gpu": "64"}
+    # The queue has borrowed most of its 16 GPUs, and may only preempt within its own quota.
+    queue = next(item for item in items if item["kind"] == "ClusterQueue")
+    queue["spec"] |= {"cohortName": "all", "preemption": {"withinClusterQueue": "LowerPriority"}}
+    lender = copy.deepcopy(queue) | {"metadata": {"name": "lender"}}
+    for owner, gpus in ((queue, "4"), (lender, "12")):
+        owner["spec"]["resourceGroups"][0]["flavors"][0]["resources"][1]["nominalQuota"] = gpus
+
+    screen = " ".join(output_of([*items, lender], command, "job/urgent").split())
+
+    assert sorted(map(int, re.findall(r"nominalQuota .*? from 4 to (\d+)", screen))) == [8, 12]

@@ -20,7 +20,7 @@ from kschedx.advice.kubectl.diffs import source_row
 from kschedx.advice.pipeline import FixSearch
 from kschedx.advice.problem import Problem
 from kschedx.advice.remedies.diagnosis_steps.proposals import lead_steps
-from kschedx.advice.remedies.queues.kueue import AdmissionSolver, is_repair
+from kschedx.advice.remedies.queues.kueue import AdmissionSolver, TriedChange, is_repair
 from kschedx.advice.remedies.queues.kueue_changes import QueueingChange
 from kschedx.advice.remedies.queues.kueue_steps import (
     admission_steps,
@@ -63,16 +63,19 @@ class AdmissionSearch(FixSearch):
                 (tried.change,),
                 context=_InQueue(self.evidence),
                 repairs_cause=is_repair(tried.change.instructions.code),
-                lifts_blamed_policy=self._lifts_blamed_policy(tried.change),
+                lifts_blamed_policy=self._lifts_blamed_policy(tried),
             )
             yield fix.with_price(victims=tried.evicts).with_outcome(tried.outcome)
 
-    def _lifts_blamed_policy(self, change: QueueingChange) -> bool:
-        """Return whether the change sets the preemption policy that the diagnosis blames."""
-        return (
-            isinstance(self.diagnosis, PreemptionNotAllowed)
-            and self.diagnosis.setting in change.preemption_fields
-        )
+    def _lifts_blamed_policy(self, tried: TriedChange) -> bool:
+        """Return whether the change allows the preemption that the blamed policy forbids.
+
+        It sets that policy, or raises the nominal quota until the Workload need not borrow.
+        """
+        if not isinstance(self.diagnosis, PreemptionNotAllowed):
+            return False
+        sets_policy = self.diagnosis.setting in tried.change.preemption_fields
+        return sets_policy or (tried.raises_nominal_quota and bool(tried.evicts))
 
     def _manual_steps(self) -> Iterable[ManualStep]:
         """Return the steps that cannot be simulated.

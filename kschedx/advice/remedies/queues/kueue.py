@@ -37,7 +37,7 @@ from kschedx.diagnosis.kueue.diagnosis import AdmissionDiagnosis
 from kschedx.diagnosis.kueue.evidence import AdmissionEvidence, missing_amount
 from kschedx.diagnosis.kueue.outcome import admission_outcome, newly_evicted
 from kschedx.model.api.json_patch import Operation
-from kschedx.model.api.kueue import ClusterQueue, KueueWorkload
+from kschedx.model.api.kueue import NEVER, ClusterQueue, KueueWorkload
 from kschedx.model.api.quantity import format_exact, scheduler_amount
 from kschedx.model.cluster.wording.round_amounts import round_up
 from kschedx.model.cluster.wording.units import Unit
@@ -138,6 +138,10 @@ class TriedChange(Record):
     """Whether the Workload gets quota, or at least loses an obstacle that would never go away."""
 
     @property
+    def raises_nominal_quota(self) -> bool:
+        return self.change.instructions.code == _STEP_CODES["nominalQuota"]
+
+    @property
     def progress(self) -> tuple[int, ...]:
         """A key that is higher the further the Workload gets, and the fewer others are evicted."""
         assert self.outcome.queue is not None
@@ -174,6 +178,7 @@ class AdmissionSolver:
                     if any(tried.outcome.reaches_goal for tried in self._kept):
                         allowance.limit_further_fixes()
                 self._keep_best(self._try_quota_changes())
+                self._add_quota_that_preempts()
         review.replays = self.replays
         review.limit_hit = allowance.ran_out
         return self._kept
@@ -188,6 +193,29 @@ class AdmissionSolver:
                     break
         if helping:
             self._keep_mildest(max(helping, key=lambda tried: tried.outcome.reaches_goal))
+
+    def _add_quota_that_preempts(self) -> None:
+        """Beside a higher nominalQuota, keep a smaller one with which the Workload evicts others.
+
+        Kueue lets a Workload preempt once it fits into the nominal quota, even if it may not
+        preempt while it borrows.
+        """
+        policy = self.evidence.cluster_queue.spec.preemption
+        if policy.within_cluster_queue == NEVER == policy.reclaim_within_cohort or not self._kept:
+            return
+        tried = self._kept[-1]
+        change_with = tried.change.with_amounts
+        if change_with is None or not tried.raises_nominal_quota:
+            return
+        preempting: dict[Edits, TriedChange] = {}
+
+        def is_enough(amounts: Edits) -> bool:
+            milder = preempting[amounts] = self._try(change_with(amounts))
+            return milder.outcome.reaches_goal
+
+        smallest = preempting.get(minimize_amounts(tried.change.amount_edits, is_enough))
+        if smallest is not None and len(smallest.evicts) > len(tried.evicts):
+            self._kept.append(smallest)
 
     def _keep_mildest(self, tried: TriedChange) -> None:
         """Keep a change, with the mildest amounts that get the Workload just as far."""
