@@ -1,6 +1,10 @@
 """The ServiceAccount or PriorityClass that a template names is created, or its name corrected."""
 
-from tests.advice.cards import in_why_and_try, of_new_workload
+import json
+
+import pytest
+
+from tests.advice.cards import in_why_and_try, of_new_workload, tried
 from tests.advice.objects import namespaced
 from tests.replay.simulate.clusters import deployment, node, pod
 
@@ -42,3 +46,18 @@ def test_priority_class_of_unknown_value_is_not_created():
 
     assert "remove-priority-class" in card.offered
     assert "create-priority-class" not in card.mentioned
+
+
+@pytest.mark.parametrize("field", ["runtimeClassName", "priorityClassName"])
+def test_patch_that_names_a_missing_class_can_be_taken_back(field):
+    patch = json.dumps({"spec": {"template": {"spec": {field: "kata"}}}})
+
+    card = tried(
+        [node("n1"), *ACCOUNTS, *deployment("web", "1", "n1")],
+        f"kubectl patch deploy web -p '{patch}'",
+    )
+
+    creation, way_back = card.shown
+    assert way_back.action == f"Put back the earlier {field} of Deployment web"
+    assert way_back.is_complete
+    assert creation.action.startswith("Create")
