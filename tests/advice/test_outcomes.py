@@ -4,6 +4,7 @@ import json
 
 import pytest
 
+from kschedx.replay.simulate import chance
 from tests.harms import unsaid_harm
 from tests.lines import fix_sentences
 from tests.questions import ask
@@ -246,19 +247,51 @@ def test_victims_that_depend_on_ties_are_ranges(why):
     assert "timing" in screen.rows["Preemption"]
 
 
+@pytest.mark.parametrize("names", ["e", "efgh"])
+def test_varying_victims_leave_out_the_workloads_that_no_order_reaches(why, names):
+    others = [item for name in names for item in deployment(f"db-{name}", "3", name, priority=5)]
+
+    screen, found = why(_equal_victims(*map(node, names), *others), "deploy/run")
+
+    assert "instead" not in screen.rows["Preemption"]
+    assert not found["waitingOutcome"]["harmRange"]["mayHitAny"]
+
+
+@pytest.fixture
+def few_samples(monkeypatch):
+    """Let the samples miss a rare victim, as they would among more nodes."""
+    monkeypatch.setattr(chance, "SAMPLES_WITHOUT_CHANGE", 2)
+    monkeypatch.setattr(chance, "_SAMPLES_PER_OUTCOME", 0)
+
+
+def _rare_victims(names, *more):
+    """The pods of run need a node in `names` only if urgent takes three of their other four."""
+    shared = [node(name, labels={"run": "yes"}) for name in [*"abcd", *names]]
+    others = [*"012345", *"uvwxyz"]
+    victims = [*deployment("cart", "3", "a", "b"), *deployment("mail", "3", "c", "d")]
+    run = deployment("run", "3", "", "", priority=9, nodeSelector={"run": "yes"})
+    urgent = deployment("urgent", "3", "", "", "", priority=10)
+    batch = deployment("batch", "3", *others)
+    return [*shared, *map(node, others), *victims, *batch, *run, *urgent, *more]
+
+
+@pytest.mark.usefixtures("few_samples")
 def test_varying_victims_may_include_only_lower_priorities(why):
-    lower, higher = deployment("db", "3", "e", priority=5), deployment("dns", "3", "f", priority=9)
+    lower, higher = deployment("db", "3", "e", priority=5), deployment("dns", "3", "f", priority=10)
 
-    screen, _ = why(_equal_victims(*map(node, "ef"), *lower, *higher), "deploy/run")
+    screen, found = why(_rare_victims("ef", *lower, *higher), "deploy/run")
 
+    sampled = [each["workload"]["name"] for each in found["waitingOutcome"]["harmRange"]["losses"]]
+    assert "db" not in sampled
     assert "Deployment db" in screen.rows["Preemption"]
     assert "dns" not in screen.rows["Preemption"]
 
 
+@pytest.mark.usefixtures("few_samples")
 def test_varying_victims_among_many_workloads_may_include_any_lower_priority(why):
     others = [item for name in "efgh" for item in deployment(f"db-{name}", "3", name, priority=5)]
 
-    screen, _ = why(_equal_victims(*map(node, "efgh"), *others), "deploy/run")
+    screen, _ = why(_rare_victims("efgh", *others), "deploy/run")
 
     assert "any pod of lower priority" in screen.rows["Preemption"]
     assert "breaks no" not in screen.rows["Preemption"]

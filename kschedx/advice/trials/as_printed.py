@@ -175,10 +175,11 @@ class CommandsRun(Record, dict=True):
             return None
         outcomes = [self._outcome_of_run(run, owner, edits) for run in self.runs]
         search = chance.VictimSearch(outcomes, world)
+        scenario = self.runs[0].scenario
         while self._lacks_samples and not (search.is_settled or search.must_stop()):
-            sample = self.runs[0].scenario.simulate(search.next_order())
+            sample = scenario.simulate(search.next_order())
             search.add(self._outcome_of_run(sample, owner, edits), sample.world)
-        return search.outcome(self.before)
+        return search.outcome(self.before, lambda order: scenario.simulate(order).world)
 
     @cached_property
     def _lacks_samples(self) -> bool:

@@ -7,10 +7,13 @@ choices and timings. Each repetition is a sample: one possible order of events.
 
 The "harm" of an outcome is what its preemptions cost, and its `losses` are the workloads that lose
 pods. `evicted_instead` names further workloads whose pods could be chosen as victims.
+
+Samples can miss a rare victim. So the pods that none of them has hit get directed runs, in which
+they lose every tie. A workload that even these runs spare is not named.
 """
 
 from collections import defaultdict
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Callable, Container, Iterable, Iterator, Sequence
 from fractions import Fraction
 from itertools import islice
 from typing import Final
@@ -21,13 +24,14 @@ from kschedx.model.api.pod import Pod
 from kschedx.model.api.policy import PodDisruptionBudget
 from kschedx.model.cluster.clock import Seconds, Timing
 from kschedx.model.cluster.views.pod_view import PodView
+from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.cluster.workloads.ownership import Owner
 from kschedx.replay.simulate.initial_state import InitialState
 from kschedx.replay.simulate.live_pod import LivePod
 from kschedx.replay.simulate.orders import Choices, seed_of
 from kschedx.replay.simulate.other_pods import may_run_on
 from kschedx.replay.simulate.outcome import Outcome
-from kschedx.replay.simulate.victim import Preemptions
+from kschedx.replay.simulate.victim import PreemptedPod, Preemptions
 from kschedx.replay.simulate.victim_reader import victims_by_owner
 from kschedx.replay.simulate.world import World
 
@@ -55,6 +59,12 @@ _STOP_TIME_STEPS: Final = 4
 _MAX_PODS_AT_RISK: Final = 200
 _MAX_WORKLOADS_AT_RISK: Final = 3
 """With more possible victims than these two limits, an outcome only says that any may be hit."""
+_LAGS_OF_DIRECTED_RUNS: Final = (1, 0)
+"""Directed runs try both extremes: a control plane that is always late, and one that never is."""
+_LAST_MICROSECOND: Final = 999_999
+
+Simulate = Callable[[Choices], World]
+"""A function that repeats a simulation in another order of events, and returns its end state."""
 
 
 class SampledTiming(Timing, kw_only=True):
@@ -98,10 +108,12 @@ def shuffle_equal_pods(world: World) -> None:
     """In a sample, shuffle the pods of each node that have the same priority and start time.
 
     Preemption ranks victims by priority and then by start time. Adding different microseconds to
-    equal start times therefore puts the pods in another order.
+    equal start times therefore puts the pods in another order. In a directed run, the pods that
+    lose every tie come last, and the others keep their times.
     """
+    is_varied = world.choices.varies_preemption or world.choices.tie_losers
     # From Kubernetes 1.38 on, the scheduler breaks such ties by UID.
-    if not world.choices.varies_preemption or world.server.is_at_least(38):
+    if not is_varied or world.server.is_at_least(38):
         return
     for node in list(world.cluster.nodes.values()):
         tied_pods: dict[tuple[int, str], list[LivePod]] = defaultdict(list)
@@ -111,12 +123,20 @@ def shuffle_equal_pods(world: World) -> None:
             if is_in_whole_seconds:
                 tied_pods[view.priority, start_time].append(world.store.pods[view.key])
         for (_, start_time), pods in tied_pods.items():
-            remaining = list(pods)
-            for microseconds in range(len(pods) - 1, 0, -1):
-                live = remaining.pop(world.choose(len(remaining)))
+            for live, microseconds in _delays(pods, world):
                 new_start_time = f"{start_time[:-1]}.{microseconds:06}Z"
                 status = replace(live.pod.status, start_time=new_start_time)
                 world.update_pod(live, replace(live.pod, status=status))
+
+
+def _delays(tied_pods: Sequence[LivePod], world: World) -> Iterator[tuple[LivePod, int]]:
+    """Yield the pods whose start time gets later, each with the number of microseconds."""
+    if losers := world.choices.tie_losers:
+        yield from ((live, _LAST_MICROSECOND) for live in tied_pods if live.key in losers)
+        return
+    remaining = list(tied_pods)
+    for microseconds in range(len(tied_pods) - 1, 0, -1):
+        yield remaining.pop(world.choose(len(remaining))), microseconds
 
 
 class VictimSearch:
@@ -170,18 +190,49 @@ class VictimSearch:
         if self._combined.harm_key != previous.harm_key:
             self._last_sample_with_new_harm = self._sample_count
 
-    def outcome(self, before: InitialState) -> Outcome:
+    def outcome(self, before: InitialState, simulate: Simulate | None) -> Outcome:
         """Return the worst outcome. If the victims vary, it names every workload that may be hit.
 
-        `before` is the cluster in which to look for possible victims.
+        `before` is the cluster in which to look for possible victims. `simulate` is for the
+        directed runs; without it, no workload of lower priority is ruled out.
         """
         outcome = Outcome.worst_of(self._outcomes)
         preemptions = outcome.preemptions
         may_cascade_further = preemptions.cascades and not self.is_settled
         may_have_missed_victims = preemptions.has_varying_victims or may_cascade_further
         if self._has_several_preemptions and may_have_missed_victims:
-            preemptions = _with_all_at_risk(preemptions, list(self._preemptors.values()), before)
+            preemptions = self._with_all_at_risk(preemptions, before, simulate)
         return replace(outcome, preemptions=preemptions)
+
+    def _with_all_at_risk(
+        self, sampled: Preemptions, before: InitialState, simulate: Simulate | None
+    ) -> Preemptions:
+        """Add the workloads and budgets that may be hit in orders that were not sampled."""
+        victims = sampled.victims_by_order
+        sampled = replace(sampled, by_order=victims.orders)
+        preemptors = list(self._preemptors.values())
+        possible_victims = list(islice(_possible_victims(preemptors, before), _MAX_PODS_AT_RISK))
+        may_hit_any = replace(sampled, may_hit_any=True)
+        if len(possible_victims) == _MAX_PODS_AT_RISK:
+            return may_hit_any
+        already_hit = {pod.workload for pod in victims.pods}
+        groups = victims_by_owner(possible_victims, before).values()
+        at_risk = [pods for pods in groups if pods[0].workload not in already_hit]
+        # A few runs rule a workload out only after the samples have stopped showing new harm.
+        if simulate and self.is_settled and not self._is_large_cluster:
+            at_risk = _without_spared(at_risk, sampled.evicted_instead, simulate)
+        if len(at_risk) > _MAX_WORKLOADS_AT_RISK:
+            return may_hit_any
+
+        workloads = {*sampled.evicted_instead, *(pods[0].workload for pods in at_risk)}
+        pod_keys = (pod.key for pods in at_risk for pod in pods)
+        budgets = {*sampled.budgets_at_risk, *_budgets_broken_by_evicting(pod_keys, before)}
+        budgets.difference_update(sampled.always_broken_budgets)
+        return replace(
+            sampled,
+            evicted_instead=tuple(sorted(workloads)),
+            budgets_at_risk=tuple(sorted(budgets)),
+        )
 
 
 def _preemptors(world: World) -> dict[Owner | str, PodView]:
@@ -190,29 +241,38 @@ def _preemptors(world: World) -> dict[Owner | str, PodView]:
     return {event.pod.owner or event.pod.key: event.pod.view for event in events}
 
 
-def _with_all_at_risk(
-    sampled: Preemptions, preemptors: Sequence[PodView], before: InitialState
-) -> Preemptions:
-    """Add the workloads and budgets that `preemptors` may hit in orders that were not simulated."""
-    victims = sampled.victims_by_order
-    sampled = replace(sampled, by_order=victims.orders)
-    possible_victims = list(islice(_possible_victims(preemptors, before), _MAX_PODS_AT_RISK))
-    may_hit_any = replace(sampled, may_hit_any=True)
-    if len(possible_victims) == _MAX_PODS_AT_RISK:
-        return may_hit_any
-    already_hit = {pod.workload for pod in victims.pods}
-    groups = victims_by_owner(possible_victims, before).values()
-    at_risk = [pods for pods in groups if pods[0].workload not in already_hit]
-    if len(at_risk) > _MAX_WORKLOADS_AT_RISK:
-        return may_hit_any
+def _without_spared(
+    groups: Sequence[list[PreemptedPod]], tied: Container[ObjectName], simulate: Simulate
+) -> list[list[PreemptedPod]]:
+    """Return the groups of pods, one for each workload, that some order of events hits.
 
-    workloads = {*sampled.evicted_instead, *(pods[0].workload for pods in at_risk)}
-    pod_keys = (pod.key for pods in at_risk for pod in pods)
-    budgets = {*sampled.budgets_at_risk, *_budgets_broken_by_evicting(pod_keys, before)}
-    budgets.difference_update(sampled.always_broken_budgets)
-    return replace(
-        sampled, evicted_instead=tuple(sorted(workloads)), budgets_at_risk=tuple(sorted(budgets))
-    )
+    The workloads in `tied` were as good a choice as a victim in a sample, and so need no run. All
+    others lose every tie in one run. If it hits none of them, a run for each would be the same
+    run. Otherwise it is repeated for the rest, until there are more workloads than can be named.
+    If the computing budget ends first, no workload is ruled out.
+    """
+    is_out_of_work = extra_work_limit_in_allowance(_SHARE_OF_WORK)
+    hit = [pods for pods in groups if pods[0].workload in tied]
+    spared = [pods for pods in groups if pods[0].workload not in tied]
+    for number, lags in enumerate(_LAGS_OF_DIRECTED_RUNS):
+        while spared and len(hit) <= _MAX_WORKLOADS_AT_RISK:
+            if is_out_of_work():
+                return list(groups)
+            losers = frozenset(pod.key for pods in spared for pod in pods)
+            choices = Choices(
+                random_state=seed_of(number),
+                varies_preemption=True,
+                lags_once_in=lags,
+                tie_losers=losers,
+            )
+            world = simulate(choices)
+            preemptions = (event for event in world.events if event.code == "preempts")
+            evicted = {key for event in preemptions for key in event.facts["victims"]}
+            if evicted.isdisjoint(losers):
+                break
+            hit += [pods for pods in spared if any(pod.key in evicted for pod in pods)]
+            spared = [pods for pods in spared if pods not in hit]
+    return hit
 
 
 def _possible_victims(preemptors: Sequence[PodView], before: InitialState) -> Iterator[LivePod]:

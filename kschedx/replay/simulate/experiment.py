@@ -229,7 +229,10 @@ class Experiment(Record, dict=True):
         while self.samples_victims and not (search.is_settled or search.must_stop()):
             result, outcome = self._run(search.next_order(), by_age=True, with_ties=True)
             search.add(outcome, result.world)
-        return search.outcome(self.before)
+        return search.outcome(self.before, self._end_state_in if self.samples_victims else None)
+
+    def _end_state_in(self, choices: Choices) -> World:
+        return self._run(choices, by_age=True, with_ties=True).result.world
 
     def _other_orders(self, first: Outcome, world: World) -> Iterator[_SimulatedOrder]:
         """Simulate the orders of events that the first simulation suggests trying."""

@@ -139,6 +139,8 @@ class Choices:
     lags_once_in: int = 0
     """The scheduler or a controller is late once in this many times; 0 if they never are."""
     tie_order: TieOrder = TieOrder.USUAL
+    tie_losers: frozenset[str] = frozenset()
+    """The keys of the pods that preemption picks whenever they are as good a choice as others."""
     made: list[int] = field(default_factory=list)
     """The index of the option that each choice has taken so far."""
     option_counts: list[int] = field(default_factory=list)

@@ -325,6 +325,29 @@ def _pick_node(world: World, live: LivePod, winners: tuple[str, ...]) -> str:
     return options[world.choose(len(options))]
 
 
+def _pick_node_to_preempt_on(world: World, preemption: Preemption) -> str:
+    """Choose one of the nodes that are equally good for a preemption.
+
+    With `tie_losers`, that is a node on which one of them is a victim. Otherwise it is the one that
+    most waiting pods may use, since those are then left with the losers' nodes.
+    """
+    nodes = preemption.nominatable_nodes
+    losers = world.choices.tie_losers
+    if not losers:
+        return nodes[world.choose(len(nodes))]
+    pending = filter(None, map(world.store.pods.get, world.cache.pending_pods))
+    rivals = {live.owner or live.key: live.view for live in pending}.values()
+
+    def threat_to_losers(name: str) -> tuple[bool, int, int]:
+        victims = (world.store.pods.get(pod.key) for pod in preemption.candidates[name].victims)
+        stopped = {live.key for live in victims if live and not live.terminating}
+        node = world.cluster.nodes[name]
+        rival_count = sum(other_pods.may_run_on(pod, node) for pod in rivals)
+        return not losers.isdisjoint(stopped), rival_count, len(stopped)
+
+    return max(nodes, key=threat_to_losers)
+
+
 def _apply_preemption(world: World, live: LivePod, preemption: Preemption | None) -> LivePod:
     """Delete the victims of a preemption, and return the preempting pod with its nominated node.
 
@@ -336,8 +359,7 @@ def _apply_preemption(world: World, live: LivePod, preemption: Preemption | None
         not preemption.nominatable_nodes
     ):  # evictions help on no node; "" clears the pod's nomination
         return live if preemption.stays_nominated else world.nominate(live, "")
-    # `nominatable_nodes` has all nodes that are equally good for the preemption.
-    node = preemption.nominatable_nodes[world.choose(len(preemption.nominatable_nodes))]
+    node = _pick_node_to_preempt_on(world, preemption)
     candidate = preemption.candidates[node]
     victim_keys = tuple(victim.key for victim in candidate.victims)
     # A victim that terminates already loses nothing, and one that is starting serves no budget.
