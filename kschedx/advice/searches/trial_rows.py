@@ -18,8 +18,10 @@ from kschedx.advice.trials.goal import GoalSearch, SimulatedEdits
 from kschedx.base.record import replace
 from kschedx.base.words import format_count, inflect, join_few_names
 from kschedx.changes.detection.detectors.availability import workload_risks
-from kschedx.changes.verdicts.risk import Risk, RiskCode, RiskKey
+from kschedx.changes.verdicts.risk import Risk, RiskCode, RiskKey, certainty_verb
 from kschedx.changes.verdicts.same_risk import grouped_risks, shared_clause
+from kschedx.model.cluster.wording.names import relative_name
+from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.cluster.workloads.ownership import pod_owner_kind
 from kschedx.replay.simulate.effect import Effect, Range
 from kschedx.replay.simulate.outcome import Outcome
@@ -43,6 +45,12 @@ _RESULT_TEMPLATES: Final = {
     RiskCode.NO_ROLLOUT: "its next rollout completes",
 }
 """For each kind of risk, the sentence that says that a fix has removed it."""
+_REMAINING_RISKS: Final = {
+    RiskCode.LOSS: "end with fewer Ready pods",
+    RiskCode.OUTAGE: "lack Ready pods for a time",
+    RiskCode.PREEMPTION: "lose pods to preemption",
+}
+"""What continues "api and web would still" if a fix leaves them a risk."""
 
 
 def result_rows(tried: SimulatedEdits) -> Iterator[Row]:
@@ -52,27 +60,57 @@ def result_rows(tried: SimulatedEdits) -> Iterator[Row]:
         yield result_row(f"this alone is not enough: {next_pod.explain_failure().reason}")
         return
     text = _describe_result(tried)
-    keys_of_others = {
-        risk.key
-        for risk in goal.known_risks
-        if risk.code is goal.risk.code and risk.workload != goal.risk.workload and risk.workload
-    }
-    helped = len(keys_of_others - {risk.key for risk in tried.risks})
-    not_helped = len(keys_of_others) - helped
+    others = {risk.workload for risk in goal.known_risks if _is_like_goal(risk, goal)}
+    remaining = [
+        risk
+        for risk in _risks_with_fix(tried)
+        if risk.workload in others
+        and (_is_like_goal(risk, goal) or _is_remainder_of_loss(risk, goal))
+    ]
+    not_helped = {risk.workload for risk in remaining if not _is_relief(risk, goal)}
+    helped = len(others - not_helped)
     if helped and not not_helped and goal.risk.code is RiskCode.NO_RESTART:
         text = f"{both_or_all(helped + 1)} workloads could get new pods"
     elif helped:
-        verb = inflect(helped, "is", "are")
-        text += f", and {format_count(helped, 'more workload')} {verb} helped"
+        count = format_count(helped, "more workload")
+        if not_helped:
+            count = f"{helped} of the {len(others)} other workloads"
+        text += f", and {count} {inflect(helped, 'is', 'are')} helped"
     yield result_row(text)
     if placed := tried.outcome.others_placed:
         yield Row(Label.RESULT, f"also schedules {join_few_names(placed)}", is_from_simulation=True)
-    if not_helped:
-        yield Row(
-            Label.NOTE,
-            f"{format_count(not_helped, 'other workload')} still "
-            f"{inflect(not_helped, 'has', 'have')} that risk",
-        )
+    yield from _remaining_risk_rows(remaining, goal)
+
+
+def _is_like_goal(risk: Risk, goal: GoalSearch) -> bool:
+    """Return whether another workload has the goal's risk, or an equally bad loss of pods."""
+    if not risk.workload or risk.workload == goal.risk.workload:
+        return False
+    are_losses = risk.code in _LOSSES_OF_PODS and goal.risk.code in _LOSSES_OF_PODS
+    return risk.code is goal.risk.code or (are_losses and risk.verdict is goal.risk.verdict)
+
+
+def _is_relief(risk: Risk, goal: GoalSearch) -> bool:
+    """Return whether a risk is only the temporary remainder of a permanent loss of pods."""
+    return risk.code is not goal.risk.code and _is_remainder_of_loss(risk, goal)
+
+
+def _remaining_risk_rows(risks: Sequence[Risk], goal: GoalSearch) -> Iterator[Row]:
+    """Yield a row for each kind of risk that other workloads keep. A workload is named once."""
+    named: set[ObjectName] = set()
+    for code in dict.fromkeys((*_LOSSES_OF_PODS, goal.risk.code)):
+        group = [risk for risk in risks if risk.code is code and risk.workload not in named]
+        workloads = dict.fromkeys(risk.workload for risk in group if risk.workload)
+        if not workloads:
+            continue
+        named.update(workloads)
+        # One order of events cannot show that a risk is certain, so it must have been so before.
+        certain_keys = {risk.key for risk in goal.known_risks if risk.is_certain}
+        is_certain = all(risk.is_certain and risk.key in certain_keys for risk in group)
+        namespace = goal.risk.workload.namespace if goal.risk.workload else ""
+        names = join_few_names([relative_name(each.key, namespace) for each in workloads])
+        what = _REMAINING_RISKS.get(code, "have that risk")
+        yield Row(Label.NOTE, f"{names} {certainty_verb(is_certain=is_certain)} still {what}")
 
 
 def _own_effect(tried: SimulatedEdits) -> Effect:
@@ -163,18 +201,22 @@ def added_harm_rows(
     return _risk_rows(added, tried)
 
 
+def _risks_with_fix(tried: SimulatedEdits) -> Sequence[Risk]:
+    """Return the risks of the edited change, with the losses of pods of all simulated orders."""
+    if not tried.effects_in_all_orders:
+        return tried.risks
+    in_all_orders = workload_risks(tried.run.world, tried.effects_in_all_orders)
+    losses = (risk for risk in in_all_orders if risk.code in _LOSSES_OF_PODS)
+    return [*losses, *(risk for risk in tried.risks if risk.code not in _LOSSES_OF_PODS)]
+
+
 def _added_risks(tried: SimulatedEdits) -> list[Risk]:
     """Return the risks that the fix adds or makes worse, with one loss of pods per workload."""
-    risks = tried.risks
-    if tried.effects_in_all_orders:
-        in_all_orders = workload_risks(tried.run.world, tried.effects_in_all_orders)
-        losses = (risk for risk in in_all_orders if risk.code in _LOSSES_OF_PODS)
-        risks = [*losses, *(risk for risk in risks if risk.code not in _LOSSES_OF_PODS)]
     known = *tried.goal.without_edits.risks, *tried.goal.known_risks
     known_by_key = {risk.key: risk for risk in known}
     added = []
     harmed = set()
-    for risk in risks:
+    for risk in _risks_with_fix(tried):
         is_loss = risk.code in _LOSSES_OF_PODS
         # One order of events cannot show that a risk is certain.
         can_compare = is_loss and bool(tried.effects_in_all_orders)
