@@ -1,6 +1,7 @@
 # The rights that kschedx needs: to list the kinds that affect scheduling or show why a pod waits.
 # They allow no Secrets, and no change. kschedx reads three ConfigMaps: the settings of Volcano and
-# Kueue, and the status of Cluster Autoscaler.
+# Kueue, and the status of Cluster Autoscaler. With the verb watch, kschedx shell, watch and mcp list
+# each kind only once.
 #
 # kschedx rbac | kubectl apply -f - creates a namespace with a service account that has these rights.
 # You can bind the ClusterRole to other subjects, too. If you remove a kind, kschedx reports what it

@@ -34,7 +34,7 @@ rules:
   # Optional. It shows whether the ConfigMaps that new pods require exist.
   - apiGroups: [""]
     resources: [configmaps]
-    verbs: [get, list]
+    verbs: [get, list, watch]
 {built_in}
   # The rest is optional. You can grant only rights that you have, so an administrator of the
   # namespace may have to remove these rules. What depends on them is then "not checked".
@@ -98,5 +98,5 @@ def _rules(resources: Iterable[tuple[str, str]]) -> str:
     for group, plurals in plurals_by_group.items():
         lines.append(f"  - apiGroups: [{group or json.dumps(group)}]")
         lines.append(f"    resources: [{', '.join(plurals)}]")
-        lines.append("    verbs: [list]")
+        lines.append("    verbs: [list, watch]")
     return "\n".join(lines)

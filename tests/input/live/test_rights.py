@@ -30,7 +30,7 @@ def test_the_role_grants_exactly_the_necessary_rights() -> None:
     }
     named = {name for rule in role["rules"] for name in rule.get("resourceNames", ())}
     assert named == {name for kind in kinds.ALL for name in kind.only_names}
-    assert {verb for rule in role["rules"] for verb in rule["verbs"]} == {"list"}
+    assert {tuple(rule["verbs"]) for rule in role["rules"]} == {("list", "watch")}
 
 
 def test_the_role_of_a_namespace_has_the_namespaced_rights_of_the_cluster_role() -> None:
@@ -45,8 +45,9 @@ def test_the_role_of_a_namespace_has_the_namespaced_rights_of_the_cluster_role()
         }
 
     printed = ask("rbac", "-n", "no").out
-    cluster_scoped = {(k.groups[0], k.plural, "list") for k in kinds.SAVED if not k.namespaced}
-    cluster_scoped.add((INGRESS_CLASS.group, INGRESS_CLASS.plural, "list"))
+    resources = [(k.groups[0], k.plural) for k in kinds.SAVED if not k.namespaced]
+    resources.append((INGRESS_CLASS.group, INGRESS_CLASS.plural))
+    cluster_scoped = {(*resource, verb) for resource in resources for verb in ("list", "watch")}
     by_name = {("", "namespaces", "get"), ("", "configmaps", "get")}
 
     expected = granted(RBAC.read_text(), "ClusterRole") - cluster_scoped | by_name
