@@ -188,7 +188,7 @@ def changed_keys[V](before: Mapping[str, V], after: Mapping[str, V]) -> list[str
     old = _as_overlay(before)
     new = _as_overlay(after)
     if old.base is not new.base:
-        return _compare_all_entries(before, after)
+        return compare_all_entries(before, after)
     # If `after` was made directly from `before`, only the keys of that one step can differ.
     compared_version, candidates = new.last_comparison
     if new.version.previous is old.version:
@@ -196,7 +196,7 @@ def changed_keys[V](before: Mapping[str, V], after: Mapping[str, V]) -> list[str
     elif compared_version is not old.version:
         removed_in_only_one = sorted(old.removed ^ new.removed)
         candidates = dict.fromkeys(
-            [*_compare_all_entries(old.changed, new.changed), *removed_in_only_one]
+            [*compare_all_entries(old.changed, new.changed), *removed_in_only_one]
         )
         new.last_comparison = old.version, candidates
     return _with_other_value(candidates, before, after)
@@ -221,7 +221,7 @@ def changed_keys_in_any_order[V](before: Mapping[str, V], after: Mapping[str, V]
     return _with_other_value(dict.fromkeys(candidates), before, after)
 
 
-def _compare_all_entries[V](before: Mapping[str, V], after: Mapping[str, V]) -> list[str]:
+def compare_all_entries[K, V](before: Mapping[K, V], after: Mapping[K, V]) -> list[K]:
     """Return the removed keys, and then the added or changed keys, by looking at every entry."""
     # `map`, `compress` and `filterfalse` keep these loops over large mappings in C.
     differs = map(is_not, after.values(), map(before.get, after), strict=False)

@@ -13,7 +13,7 @@ from kschedx.input.files import parts
 from kschedx.input.live import lister
 from kschedx.input.live.access import ClusterAccess
 from kschedx.input.live.client import HttpResponse
-from kschedx.model.cluster.views.cluster_view import ViewBuilder
+from kschedx.model.cluster.views.view_builder import ViewBuilder
 from tests.input.live.scripted_server import lost
 
 BLOCK = 20_000

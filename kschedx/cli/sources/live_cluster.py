@@ -40,7 +40,8 @@ if TYPE_CHECKING:
     from kschedx.input.live.lister import PodListener
     from kschedx.input.live.metrics import MetricsReader
     from kschedx.model.api.pod import Pod
-    from kschedx.model.cluster.views.cluster_view import ClusterView, ViewBuilder
+    from kschedx.model.cluster.views.cluster_view import ClusterView
+    from kschedx.model.cluster.views.view_builder import ViewBuilder
     from kschedx.model.snapshot.snapshot import Snapshot
     from kschedx.model.snapshot.wanted_kind import WantedKind
     from kschedx.replay.apiserver.write import Write
@@ -316,7 +317,7 @@ class EarlyViewBuilder:
         """
         if self._builder is None:
             from kschedx.answers.question.setup import set_up
-            from kschedx.model.cluster.views.cluster_view import ViewBuilder
+            from kschedx.model.cluster.views.view_builder import ViewBuilder
 
             self._builder = ViewBuilder(
                 set_up(self._scheduler_choice, version).scheduler.accounting
@@ -332,5 +333,8 @@ class EarlyViewBuilder:
 
         Return None if no pods were added, or if the snapshot has other pods, such as after --with.
         """
-        builder = self._builder
-        return builder.build(snapshot) if builder and builder.has_pods_of(snapshot) else None
+        if self._builder is None or not self._builder.has_pods_of(snapshot):
+            return None
+        from kschedx.model.cluster.views.cluster_view import ClusterView
+
+        return ClusterView(snapshot, *self._builder.build(snapshot))

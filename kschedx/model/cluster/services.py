@@ -18,8 +18,7 @@ from kschedx.model.snapshot.snapshot import Snapshot
 
 def services_of(pod: PodView, snapshot: Snapshot) -> Iterator[Service]:
     """Yield the Services that select the pod. A Service without a selector selects no pod."""
-    for service in snapshot.all(Service).values():
+    for service in snapshot.in_namespace(Service, pod.namespace).values():
         selector = service.spec.selector
-        may_select = selector and service.namespace == pod.namespace
-        if may_select and from_labels(selector).matches(pod.labels):
+        if selector and from_labels(selector).matches(pod.labels):
             yield service

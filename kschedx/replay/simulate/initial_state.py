@@ -92,6 +92,22 @@ class InitialState(Record, dict=True):
         return cache(lambda owner: len(store.active_pods_of(owner)))
 
     @cached_property
+    def workloads_by_kind(self) -> Mapping[type[Object], Mapping[str, Object]]:
+        """The store's workloads, as a snapshot holds them.
+
+        This leaves out an operator's workload, which is no API object but derived from its pods.
+        """
+        stored = set(map(id, self.store.workloads.values()))
+        by_kind: dict[type[Object], Mapping[str, Object]] = {}
+        for kind in WORKLOADS:
+            items = self.snapshot.all(kind)
+            has_all = stored.issuperset(map(id, items.values()))
+            by_kind[kind] = (
+                items if has_all else {key: it for key, it in items.items() if id(it) in stored}
+            )
+        return by_kind
+
+    @cached_property
     def admitted_replicas(self) -> dict[tuple[str, str], tuple[object, Pod]]:
         """The cache of `SimulatedAdmission.admit_replica`, by namespace and controller name."""
         return {}

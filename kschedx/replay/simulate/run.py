@@ -8,15 +8,16 @@ open, `Choices` decides, so one call simulates one possible order.
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from functools import cached_property, partial
 
+from kschedx.base.overlay import compare_all_entries, updated_mapping
 from kschedx.base.record import Record, replace
 from kschedx.base.work import work_done
 from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod
 from kschedx.model.cluster.status.readiness import ready_since
-from kschedx.model.snapshot.kinds import WORKLOADS
 from kschedx.model.snapshot.snapshot import Snapshot, key_of
 from kschedx.replay.simulate import chance
 from kschedx.replay.simulate.change import Action, Change
@@ -117,12 +118,23 @@ def run(
 
 def snapshot_of(world: World, pods: Mapping[str, Pod]) -> Snapshot:
     """Return a snapshot of a simulation's present objects, with `pods` as its pods."""
-    objects: dict[type[Object], dict[str, Object]] = {kind: {} for kind in WORKLOADS}
-    for workload in world.store.workloads.values():
-        # This leaves out an operator's workload, which is no API object but derived from its pods.
-        if type(workload) in objects:
-            objects[type(workload)][key_of(workload)] = workload
-    return replace(world.snapshot, objects={**world.snapshot.objects, **objects, Pod: pods})
+    at_start = world.initial.store.workloads
+    present = world.store.workloads
+    changed = defaultdict[type[Object], dict[str, Object]](dict)
+    removed = defaultdict[type[Object], list[str]](list)
+    for owner in compare_all_entries(at_start, present):
+        old, new = at_start.get(owner), present.get(owner)
+        if old is not None and type(old) is not type(new):
+            removed[type(old)].append(key_of(old))
+        if new is not None:
+            changed[type(new)][key_of(new)] = new
+    objects = {**world.snapshot.objects, Pod: pods}
+    for kind, items in world.initial.workloads_by_kind.items():
+        is_changed = kind in changed or kind in removed
+        objects[kind] = (
+            updated_mapping(items, changed[kind], removed[kind]) if is_changed else items
+        )
+    return replace(world.snapshot, objects=objects)
 
 
 def _build_world(

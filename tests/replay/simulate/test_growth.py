@@ -202,7 +202,7 @@ def test_index_follows_a_few_steps_without_comparing_the_earlier_changes():
     grouping = Grouping(tuple)
     grouping.keys_by_group(before)
 
-    assert count_calls(grouping.keys_by_group, after)["_compare_all_entries"] == 0
+    assert count_calls(grouping.keys_by_group, after)["compare_all_entries"] == 0
     assert grouping.keys_by_group(after)["c"] == {"1", "2"}
 
 

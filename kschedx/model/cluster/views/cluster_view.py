@@ -8,12 +8,10 @@ The new view shares the unchanged nodes and the caches that are still valid.
 
 from __future__ import annotations
 
-from collections import defaultdict
 from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, Mapping
 from collections.abc import Set as AbstractSet
 from functools import cached_property
 from itertools import chain
-from operator import is_
 from typing import Any, Final
 
 from kschedx.base.overlay import changed_keys, updated_mapping
@@ -55,6 +53,7 @@ from kschedx.model.cluster.views.pod_indexes import (
     update_namespace_index,
 )
 from kschedx.model.cluster.views.pod_view import PodView
+from kschedx.model.cluster.views.view_builder import view_parts
 from kschedx.model.cluster.views.view_changes import ViewChanges
 from kschedx.model.snapshot.snapshot import Snapshot
 
@@ -91,9 +90,7 @@ class ClusterView:
     @classmethod
     def of(cls, snapshot: Snapshot, accounting: Accounting | None = None) -> ClusterView:
         """Build the view of a whole snapshot, in O(pods + nodes)."""
-        builder = ViewBuilder(accounting or Accounting())
-        builder.add(snapshot.all(Pod))
-        return builder.build(snapshot)
+        return cls(snapshot, *view_parts(snapshot, accounting or Accounting()))
 
     def updated_to(self, snapshot: Snapshot) -> ClusterView:
         """Return the view of a similar snapshot, sharing the views of unchanged pods and nodes.
@@ -544,43 +541,6 @@ class ClusterView:
             return self
         new = ClusterView(snapshot, self.accounting, self.nodes, self.waiting, self._by_namespace)
         return self._copy_cache_to(new, (*_NODE_CACHES, "nominated_pods"))
-
-
-class ViewBuilder:
-    """Builds one ClusterView from pods that may arrive in parts, as those of a live cluster do."""
-
-    def __init__(self, accounting: Accounting) -> None:
-        self._accounting = accounting
-        self._pods: list[Pod] = []
-        self._waiting: dict[str, PodView] = {}
-        self._by_node: dict[str, list[PodView]] = defaultdict(list)
-        self._by_namespace: dict[str, dict[str, list[PodView]]] = defaultdict(dict)
-
-    def add(self, pods: Mapping[str, Pod]) -> None:
-        self._pods += pods.values()
-        for key, pod in pods.items():
-            if pod.terminal:
-                continue
-            view = PodView.of(pod, self._accounting, key)
-            if node := pod.spec.node_name:
-                self._by_node[node].append(view)
-                self._by_namespace[view.namespace].setdefault(node, []).append(view)
-            else:
-                self._waiting[key] = view
-
-    def has_pods_of(self, snapshot: Snapshot) -> bool:
-        """Return whether the added pods are the very objects that the snapshot has, in order."""
-        pods = snapshot.all(Pod).values()
-        return len(pods) == len(self._pods) and all(map(is_, pods, self._pods, strict=False))
-
-    def build(self, snapshot: Snapshot) -> ClusterView:
-        nodes = snapshot.all(Node)
-        for missing in self._by_node.keys() - nodes.keys():  # pods may name a node that is gone
-            for pod in self._by_node[missing]:
-                self._by_namespace[pod.namespace].pop(missing, None)
-        views = {name: NodeView(node, tuple(self._by_node[name])) for name, node in nodes.items()}
-        by_namespace = {name: placed for name, placed in self._by_namespace.items() if placed}
-        return ClusterView(snapshot, self._accounting, views, self._waiting, by_namespace)
 
 
 _AFFINITY_CACHES: Final = (
