@@ -36,7 +36,7 @@ def shell(
     command: Annotated[
         list[str] | None,
         typer.Argument(
-            metavar="[-- COMMAND]",
+            metavar="-- COMMAND",
             help="The program to run, with its arguments. Default: $SHELL.",
             show_default=False,
         ),
