@@ -218,6 +218,13 @@ def as_sentence_keeping_names(clause: str) -> str:
     return as_sentence(clause) if is_prose else f"{clause}."
 
 
+def plural_of_kind(kind: str) -> str:
+    """Return the plural of a kind for a sentence, such as "Ingresses" or "NetworkPolicies"."""
+    if kind.endswith("y") and not kind.endswith("ay"):
+        return f"{kind[:-1]}ies"
+    return f"{kind}es" if kind.endswith("s") else f"{kind}s"
+
+
 def kind_spellings(kind: str) -> tuple[str, ...]:
     """Return the singular and the possible plurals of a kind, in lower case."""
     name = kind.lower()

@@ -10,7 +10,7 @@ from itertools import chain
 from typing import TYPE_CHECKING
 
 from kschedx.base.record import replace
-from kschedx.base.words import format_count, inflect, join_all
+from kschedx.base.words import format_count, inflect, join_all, plural_of_kind
 from kschedx.changes.deploy.accounting import without_api_group
 from kschedx.changes.detection.assumptions import field_name
 from kschedx.changes.detection.net_changes import NetChange, net_changes
@@ -121,7 +121,9 @@ def _no_user(search: UserSearch, target: Identity) -> str:
 def _describe_users(users: Sequence[Identity]) -> str:
     """Return words such as "3 Ingresses", or the name of the only user."""
     counts = Counter(user.kind for user in users)
-    words = [f"{count} {inflect(count, kind, _plural(kind))}" for kind, count in counts.items()]
+    words = [
+        f"{count} {inflect(count, kind, plural_of_kind(kind))}" for kind, count in counts.items()
+    ]
     return str(users[0]) if len(users) == 1 else join_all(words)
 
 
@@ -132,9 +134,3 @@ def _keep_old_values(uses: Sequence[Use], restarted: Collection[ObjectName]) -> 
         for use in uses
         if "env" in use.reference.path or "envFrom" in use.reference.path
     )
-
-
-def _plural(kind: str) -> str:
-    if kind.endswith("y") and not kind.endswith("ay"):
-        return f"{kind[:-1]}ies"
-    return f"{kind}es" if kind.endswith("s") else f"{kind}s"

@@ -83,7 +83,7 @@ def _removed_releases(
             is_unread = name.kind == "HelmRelease" and isinstance(output.error, OutOfReachError)
             if root.old and is_unread and is_removed(root.old, root.new, name):
                 source = root.old.builds[name].source
-                found[name] = replace(source, file=repository.display_path(source.file or ROOT))
+                found[name] = repository.with_shown_path(source)
     why = "it is removed, and what its chart has deployed is not known"
     for name, source in found.items():
         yield SkippedInput(*name, source, why, "make sure that its objects may go")

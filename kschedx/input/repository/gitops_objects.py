@@ -83,7 +83,7 @@ def _gitops_object(
         item.name.namespace or namespace,
         item.name.name,
         item.value,
-        replace(source, file=repository.display_path(source.file or ROOT)),
+        repository.with_shown_path(source),
         content_of(rendering.tree, source.file) if item.source else b"",
         is_applied_as_is=_is_output_final(parent, rendering, repository),
         has_default_values=any(has_only_defaults(rendering.builds.get(each)) for each in chain),

@@ -59,7 +59,6 @@ from kschedx.input.repository.repeated_objects import earlier_manifests, earlier
 from kschedx.input.repository.repository import RenderedRoot, Repository
 from kschedx.input.repository.roots import FILE, FOLDER
 from kschedx.input.repository.separators import require_separate_objects
-from kschedx.input.repository.tree import ROOT
 from kschedx.input.repository.unknown_values import (
     errors_in_values,
     has_only_defaults,
@@ -139,7 +138,7 @@ class ManifestReader:
                 is_tolerated = self._skips_others or path in broken_in_base
                 if is_tolerated or self._repository.is_excluded(path):
                     continue
-                source = self.with_shown_path(error.source)
+                source = self._repository.with_shown_path(error.source)
                 _, reason = _split_message(str(error), path)
                 yield Unrendered(FILE, source.file, source, reason)
 
@@ -174,7 +173,7 @@ class ManifestReader:
         for part in cluster.parts:
             output = part.rendered_root.new.outputs.get(part.build_name, BuildOutput())
             for item in output.items:
-                if item.source and self.with_shown_path(item.source) in invalid_places:
+                if item.source and self._repository.with_shown_path(item.source) in invalid_places:
                     invalid.add(item.name)
                 elif not item.is_checkable:
                     left_out.add(item.name)
@@ -316,7 +315,7 @@ class ManifestReader:
                 documents = self._rendered_documents([(build, item)], problems)
                 yield from (EarlierHook(key, later, document) for document in documents)
                 continue
-            source = self.with_shown_path(item.source or build.source)
+            source = self._repository.with_shown_path(item.source or build.source)
             why = "a later manifest has the same name, and only that one is checked"
             name = item.name._replace(kind=f"one version of {item.name.kind}")
             problems.append(SkippedInput(*name, source, why, RENAME_DUPLICATE))
@@ -336,7 +335,7 @@ class ManifestReader:
             why = printable(
                 f"{later_name} defines {item.name} too, and only that version is checked"
             )
-            source = self.with_shown_path(item.source or build.source)
+            source = self._repository.with_shown_path(item.source or build.source)
             remedy = "check the two separately, or leave one out with --exclude"
             kind = f"part of {name.kind}"
             yield SkippedInput(kind, name.namespace, name.name, source, why, remedy)
@@ -373,12 +372,14 @@ class ManifestReader:
     def _problems(self, build: Build, output: BuildOutput) -> Iterator[SkippedInput | Unrendered]:
         """Yield a report for a build's error, or else for each piece that it had to leave out."""
         name = shown_name(self._repository, build.name)
-        source = self.with_shown_path(build.source)
+        source = self._repository.with_shown_path(build.source)
         if isinstance(output.error, ParseError):
-            source = self.with_shown_path(output.error.source)
+            source = self._repository.with_shown_path(output.error.source)
         if output.error is None:
             for gap in (*build.omitted_parts, *output.gaps):
-                place = self.with_shown_path(Source(gap.file, 1, 1)) if gap.file else source
+                place = (
+                    self._repository.with_shown_path(Source(gap.file, 1, 1)) if gap.file else source
+                )
                 yield SkippedInput(
                     f"part of {name.kind}", name.namespace, name.name, place, gap.why, gap.remedy
                 )
@@ -419,7 +420,7 @@ class ManifestReader:
     ) -> Iterator[Document]:
         """Yield each rendered object that can be checked, and add the others to `problems`."""
         for build, item in items:
-            source = self.with_shown_path(item.source or build.source)
+            source = self._repository.with_shown_path(item.source or build.source)
             # `doubt` says why the object may be deployed differently. If it `is_checkable`, it is
             # checked in spite of that, and only a part of it is reported as not checked.
             if item.doubt and (item.is_checkable or not item.is_declaration):
@@ -458,10 +459,6 @@ class ManifestReader:
                 # Report it as a failure of the build, at the position of the object.
                 at_object = replace(build, source=item.source or build.source)
                 problems += self._problems(at_object, _invalid_output(error, source))
-
-    def with_shown_path(self, source: Source) -> Source:
-        """Return a position in the repository with its path as the user would write it."""
-        return replace(source, file=self._repository.display_path(source.file or ROOT))
 
 
 def _broken_values(rendering: Rendering) -> Iterator[tuple[str, ParseError]]:

@@ -72,6 +72,7 @@ from kschedx.input.repository.tree import (
     join_in_tree,
 )
 from kschedx.model.api.release import Release
+from kschedx.model.snapshot.snapshot import Source
 
 
 class Base(Record):
@@ -305,6 +306,10 @@ class Repository:
         if self._shows_absolute_paths:
             return str(absolute)
         return Path(os.path.relpath(absolute)).as_posix()
+
+    def with_shown_path(self, source: Source) -> Source:
+        """Return a position in the repository with its path as the user would write it."""
+        return replace(source, file=self.display_path(source.file or ROOT))
 
     def renderer(self, server: Release, namespace: str) -> Renderer:
         """Return a renderer for this repository and for the Kubernetes release `server`.

@@ -16,7 +16,7 @@ from posixpath import basename
 from typing import Final
 
 from kschedx.base.nested_values import text_at
-from kschedx.base.record import Record, replace
+from kschedx.base.record import Record
 from kschedx.input.files.manifest_builder import SkippedInput
 from kschedx.input.files.manifests import Manifests, find_read_error, mentions_kind_with_pods
 from kschedx.input.files.sources import Document
@@ -28,7 +28,7 @@ from kschedx.input.repository.problems import ExcludedError, OutOfReachError
 from kschedx.input.repository.rendering import Renderer
 from kschedx.input.repository.repository import RenderedRoot, Repository
 from kschedx.input.repository.roots import FILE
-from kschedx.input.repository.tree import ROOT, content_of, join_in_tree
+from kschedx.input.repository.tree import content_of, join_in_tree
 from kschedx.model.api.core import Namespace
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.storage import PersistentVolumeClaim
@@ -159,7 +159,7 @@ class UnchangedBuilds(Record, dict=True):
                 if shown.name in reported or repository.is_excluded(source.file):
                     continue
                 reported.add(shown.name)
-                place = replace(source, file=repository.display_path(source.file or ROOT))
+                place = repository.with_shown_path(source)
                 why = f"it may have {content}, but cannot be read: {error}"
                 remedy = error.remedy if isinstance(error, OutOfReachError) else _CORRECT_ERROR
                 yield SkippedInput(*shown, place, why, remedy)

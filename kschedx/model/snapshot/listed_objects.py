@@ -22,9 +22,12 @@ INGRESS_CLASS: Final = ServedKind(
 API_SERVICE: Final = ServedKind(
     "apiregistration.k8s.io/v1", "APIService", "apiservices", is_namespaced=False
 )
+REFERENCE_GRANT: Final = ServedKind(
+    f"{GATEWAY_API}/v1", "ReferenceGrant", "referencegrants", is_namespaced=True
+)
 GATEWAY_KINDS: Final = (
     ServedKind(f"{GATEWAY_API}/v1", "Gateway", "gateways", is_namespaced=True),
-    ServedKind(f"{GATEWAY_API}/v1", "ReferenceGrant", "referencegrants", is_namespaced=True),
+    REFERENCE_GRANT,
 )
 """The custom kinds that kschedx's roles may list, because routes need them."""
 

@@ -16,9 +16,9 @@ from kschedx.changes.verdicts.risk import Doubt, DoubtCode
 from kschedx.model.api.object_references import GATEWAY_API, group_of, references_in
 from kschedx.model.api.schema import Value
 from kschedx.model.cluster.wording.references import ObjectName
-from kschedx.model.snapshot.served_api import ServedKind
+from kschedx.model.snapshot.listed_objects import REFERENCE_GRANT
 
-_GRANT: Final = "ReferenceGrant"
+_GRANT: Final = REFERENCE_GRANT.kind
 
 
 class _Crossing(NamedTuple):
@@ -74,9 +74,7 @@ def refused_references(objects: ObjectsAfter, touching: list[NetChange]) -> Iter
     served = (
         kind for kind in objects.listed_kinds if (kind.group, kind.kind) == (GATEWAY_API, _GRANT)
     )
-    kind = next(
-        served, ServedKind(f"{GATEWAY_API}/v1", _GRANT, "referencegrants", is_namespaced=True)
-    )
+    kind = next(served, REFERENCE_GRANT)
     # A route's own change explains its reference. Otherwise that of a grant does.
     written = {objects.identity_in(change).shown_name: change.name for change in touching}
     grant_in = {name.namespace: written[name] for name in written if name.kind == _GRANT}
