@@ -317,7 +317,12 @@ def _report_usage_error(error: typer.TyperException, arguments: Sequence[str]) -
     message = message.partition(" (Possible options:")[0]
     hint = option_hint(message, arguments, options) or f"see {command} --help"
     if "unexpected extra argument" in message:
-        hint = f"write a kind and a name as one word, such as pod/api-7, and files after -f; {hint}"
+        params = context.command.params if context else ()
+        if any(param.param_type_name == "argument" for param in params):
+            advice = "write a kind and a name as one word, such as pod/api-7, and files after -f"
+        else:
+            advice = "this command takes only options"
+        hint = f"{advice}; {hint}"
     _print_error(f"error[usage]: {message}", hint)
     return error.exit_code
 

@@ -186,3 +186,12 @@ def test_why_draws_a_node_and_offers_its_drain_only_with_all_pods(
     assert count in text
     assert ("1500m of 2000m cpu requested" in text) == has_all
     assert ("simulate-drain" in text) == has_all
+
+
+def test_the_hint_on_a_forbidden_namespace_allows_for_a_given_one(serve: Serve) -> None:
+    serve(rights=[OWN])
+
+    answer = ask("capacity", "-n", "ml")
+
+    assert answer.code == 3
+    assert "hint: name a namespace that you may read with -n NAME" in answer.err

@@ -114,11 +114,10 @@ USAGE = {
         ["fail", "-x"],
         "error[usage]: No such option: -x\nhint: see kschedx fail --help\n",
     ),
-    "a kind and a name with a space": (
+    "an argument for a command without any": (
         ["fail", "api-7"],
         "error[usage]: Got unexpected extra argument(s) (api-7)\n"
-        "hint: write a kind and a name as one word, such as pod/api-7, and files after -f; "
-        "see kschedx fail --help\n",
+        "hint: this command takes only options; see kschedx fail --help\n",
     ),
 }
 
@@ -256,3 +255,17 @@ def test_a_full_disk_is_not_an_internal_error(arguments: list[str]) -> None:
         ended = run_process(*arguments, close_stdout=full.fileno)
 
     assert ended == (3, "error[system]: No space left on device\n")
+
+
+@pytest.mark.parametrize(
+    ("arguments", "hint"),
+    [
+        ("capacity w1", "this command takes only options"),
+        ("score a b c", "write a kind and a name as one word, such as pod/api-7"),
+    ],
+)
+def test_the_hint_on_an_extra_argument_suits_the_command(
+    capsys: pytest.CaptureFixture[str], arguments: str, hint: str
+) -> None:
+    assert command_line.run([*arguments.split(), "-f", "example:capacity"]) == 2
+    assert f"hint: {hint}" in capsys.readouterr().err

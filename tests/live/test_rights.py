@@ -190,7 +190,7 @@ def test_forbidden_kind_is_reported_as_unread(
             3,
             "",
             "error[forbidden]: context test: listing pods is forbidden in all namespaces, and in "
-            "rights\nhint: name your namespace with -n NAME, or ask for more: "
+            "rights\nhint: name a namespace that you may read with -n NAME, or ask for more: "
             "kschedx rbac prints "
             "the necessary rights\n",
         )

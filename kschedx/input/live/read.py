@@ -241,7 +241,7 @@ def _forbidden_error(
                 f"{cluster_name}: listing {plural} is {reason} in all namespaces, "
                 f"and in {' and '.join(tried_namespaces)}"
             ),
-            hint=f"name your namespace with -n NAME, or ask for more: {RIGHTS_HINT}",
+            hint=f"name a namespace that you may read with -n NAME, or ask for more: {RIGHTS_HINT}",
         )
     return KschedxError(
         "forbidden",
