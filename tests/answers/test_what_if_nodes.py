@@ -176,3 +176,15 @@ def test_other_ways_to_add_nodes_get_a_hint(command, hint, tmp_path):
     file = saved_with(tmp_path, full_pool())
 
     assert hint in ask("try", "-f", str(file), command).err
+
+
+def test_the_note_does_not_round_the_memory_of_a_node_up(tmp_path):
+    objects = full_pool()
+    for item in objects:
+        if item["kind"] == "Node":
+            allocatable = item["status"]["allocatable"] | {"memory": "14848Mi"}
+            item["status"] = item["status"] | {"allocatable": allocatable}
+
+    answer = ask_about(tmp_path, objects, "capacity", "--add-nodes", "web=1")
+
+    assert "assuming 1 new node in pool web (4 cpu, 14.5Gi)" in answer.err

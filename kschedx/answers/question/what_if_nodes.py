@@ -23,7 +23,7 @@ from kschedx.model.api.pod import Pod, PodStatus
 from kschedx.model.api.workloads.daemonset import DaemonSet
 from kschedx.model.cluster.nodes.dead_nodes import dead_zones
 from kschedx.model.cluster.nodes.new_nodes import permanent_taints
-from kschedx.model.cluster.nodes.pools import machine_type, pools_of
+from kschedx.model.cluster.nodes.pools import describe_copy_of, machine_type, pools_of
 from kschedx.model.cluster.scheduling.placement import ZONE
 from kschedx.model.cluster.views.cluster_view import ClusterView
 from kschedx.model.cluster.views.node_view import NodeView
@@ -111,7 +111,7 @@ def _with_nodes(cluster: ClusterView, request: NodeRequest) -> tuple[ClusterView
         grown = edits[zone].add_named_nodes(list(islice(free_names, number)), grown)
 
     copied = [cluster.nodes[edits[zone].copied_node].node for zone in sorted(added)]
-    sizes_text = join_all(list(dict.fromkeys(map(machine_type, copied))))
+    sizes_text = join_all(list(dict.fromkeys(map(describe_copy_of, copied))))
     is_worker_copy = any(edits[zone].as_worker for zone in added)
     nodes = format_count(request.count, "new worker node" if is_worker_copy else "new node")
     place = f"in pool {pool}" if name == pool and not is_worker_copy else f"like {copied[0].name}"

@@ -23,6 +23,7 @@ from kschedx.model.cluster.clock import Calendar
 from kschedx.model.cluster.nodes.new_nodes import permanent_taints
 from kschedx.model.cluster.scheduling.placement import HARD_EFFECTS, ZONE
 from kschedx.model.cluster.views.cluster_view import ClusterView
+from kschedx.model.cluster.wording.units import format_at_most
 from kschedx.model.ecosystem.karpenter import INSTANCE_TYPE, NODE_POOL
 from kschedx.model.ecosystem.node_groups import (
     CLUSTER_AUTOSCALER,
@@ -232,8 +233,19 @@ def machine_type(node: Node) -> str:
 def machine_size(node: Node) -> str:
     """Return the size of the node's machine, such as "8 cpu, 32Gi, 1 GPU"."""
     cpu, memory, gpus = _cpu_memory_and_gpus(node)
+    return _describe_size(cpu, show_amount(MEMORY, memory), gpus)
+
+
+def describe_copy_of(node: Node) -> str:
+    """Return the node's instance type, or else its size, with no more memory than pods can use."""
+    cpu, _, gpus = _cpu_memory_and_gpus(node)
+    memory = scheduler_amount(MEMORY, node.status.allocatable.get(MEMORY, 0))
+    return _instance_type(node) or _describe_size(cpu, format_at_most(MEMORY, memory), gpus)
+
+
+def _describe_size(cpu: int, memory: str, gpus: int) -> str:
     gpu_count = [format_count(gpus, "GPU")] if gpus else []
-    return ", ".join([f"{show_amount(CPU, cpu)} cpu", show_amount(MEMORY, memory), *gpu_count])
+    return ", ".join([f"{show_amount(CPU, cpu)} cpu", memory, *gpu_count])
 
 
 def _cpu_memory_and_gpus(node: Node) -> tuple[int, int, int]:
