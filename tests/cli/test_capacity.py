@@ -140,7 +140,14 @@ def test_a_file_with_the_pods_of_one_namespace_may_lack_others(
 ) -> None:
     objects = [node("a"), pod("x", "a", "1"), in_namespace(namespace, pod("y", "a", "1"))]
 
-    assert ("only pods of namespace shop" in ask(objects, complete=complete)) == is_unsure
+    text = ask(objects, complete=complete)
+
+    assert ("only pods of namespace shop" in text) == is_unsure
+    assert text.startswith(
+        "Pool a may have room: the largest pod that fits has at most 2 cpu and 14Gi."
+        if is_unsure
+        else "Pool a has room: the largest pod that fits has 2 cpu and 14Gi."
+    )
 
 
 @pytest.mark.parametrize(

@@ -195,3 +195,23 @@ def test_the_hint_on_a_forbidden_namespace_allows_for_a_given_one(serve: Serve) 
 
     assert answer.code == 3
     assert "hint: name a namespace that you may read with -n NAME" in answer.err
+
+
+@pytest.mark.parametrize(
+    ("option", "rights", "code", "words"),
+    [
+        ("--by=zones", [], 2, "--by zones names a label of nodes, and the nodes were not read"),
+        ("--by=zone", [], 0, "Namespace prod requests"),
+        ("--priority-class=hihg", ["/priorityclasses"], 3, "no PriorityClass hihg was found"),
+        ("--priority-class=high", [], 0, "high has no effect: the nodes were not read"),
+    ],
+)
+def test_an_option_is_not_silently_ignored_without_the_nodes(
+    serve: Serve, option: str, rights: list[str], code: int, words: str
+) -> None:
+    serve(rights=[OWN, *rights])
+
+    answer = ask("capacity", "-n", "prod", option)
+
+    assert answer.code == code
+    assert words in answer.out + answer.err

@@ -19,6 +19,7 @@ from kschedx.model.api.node import Node
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.policy import ResourceQuota
 from kschedx.model.api.quantity import CPU, MEMORY
+from kschedx.model.api.scheduling import PriorityClass
 from kschedx.model.api.selectors import parse_selector_text
 from kschedx.model.cluster.nodes.pools import Pool, pools_of
 from kschedx.model.cluster.scheduling.accounting import Amounts
@@ -87,6 +88,7 @@ def capacity(snapshot: Snapshot, question: CapacityQuestion, setup: Setup) -> Ca
     rows = [
         *setup.doubt_rows(snapshot),
         *use_rows,
+        *_priority_class_rows(question.priority_class, snapshot, not_checked),
         *_quota_rows(snapshot, namespace, has_quotas=bool(quotas)),
         *_pending_rows(cluster, namespace, has_quotas=bool(quotas)),
     ]
@@ -96,10 +98,12 @@ def capacity(snapshot: Snapshot, question: CapacityQuestion, setup: Setup) -> Ca
         namespaces = sum_by_namespace(listed, use_by_pod)
     preemptor = None
     room = _Room()
+    doubts: tuple[Row, ...] = ()
     if nodes and not not_checked:
         preemptor = _choose_preemptor(question, cluster, setup)
         room = _measure_room(nodes, cluster, question, preemptor, use_by_pod)
-        rows += (*_scheduler_rows(setup), *_sole_namespace_rows(snapshot), *room.rows)
+        doubts = tuple(_sole_namespace_rows(snapshot))
+        rows += (*_scheduler_rows(setup), *doubts, *room.rows)
     return CapacityReport(
         scheduler=setup.scheduler.name,
         version_assumed=setup.version_assumed,
@@ -114,6 +118,7 @@ def capacity(snapshot: Snapshot, question: CapacityQuestion, setup: Setup) -> Ca
         namespaces=namespaces,
         quotas=quotas,
         lacks_pods=snapshot.coverage.may_lack_pods_anywhere or not snapshot.was_read(Pod),
+        may_have_less_room=bool(doubts),
         rows=in_label_order(rows),
         drawn_nodes=room.drawn_nodes,
     )
@@ -145,10 +150,13 @@ def _select_nodes(cluster: ClusterView, question: CapacityQuestion) -> list[Node
             hint="kubectl get nodes --show-labels lists their labels",
         )
     is_label = question.by not in GROUPINGS
-    if is_label and nodes and not any(question.by in view.node.labels for view in nodes):
+    if is_label and not any(question.by in view.node.labels for view in nodes):
+        problem = f"no node has the label {question.by}"
+        if not cluster.nodes and not cluster.snapshot.was_read(Node):
+            problem = f"--by {question.by} names a label of nodes, and the nodes were not read"
         raise UsageError(
             "no-such-label",
-            f"no node has the label {question.by}",
+            problem,
             hint="--by takes pool, zone, node, namespace or the key of a node label",
         )
     return nodes
@@ -183,6 +191,14 @@ def _measure_use(
         text = f"the use leaves out {unmeasured} of {len(pods)} pods, for lack of metrics"
         return use_by_pod, [Row(Label.NOTE, text)]
     return use_by_pod, []
+
+
+def _priority_class_rows(name: str, snapshot: Snapshot, not_checked: str) -> Iterator[Row]:
+    """Yield a note if --priority-class has no effect. Raises KschedxError if it names no class."""
+    if name and snapshot.coverage.has_all(PriorityClass.kind_name):
+        named_preemptor(name, snapshot)
+    if name and not_checked:
+        yield Row(Label.NOTE, f"--priority-class {name} has no effect: {not_checked}")
 
 
 def _quota_rows(snapshot: Snapshot, namespace: str | None, *, has_quotas: bool) -> Iterator[Row]:

@@ -204,6 +204,8 @@ class CapacityReport(Report, kw_only=True):
     """The ResourceQuotas, the fullest first."""
     lacks_pods: bool = False
     """Whether the input may lack pods of the listed namespaces, which would request more."""
+    may_have_less_room: Hidden[bool] = False
+    """Whether the input seems to lack the pods of other namespaces, which would take room."""
     rows: Hidden[tuple[Row, ...]] = ()
     drawn_nodes: Hidden[tuple[DrawnNode, ...]] = ()
 
@@ -221,7 +223,7 @@ class CapacityReport(Report, kw_only=True):
         elif self.total is None:
             sentences.append("The cluster has no nodes.")
         elif not self.groups:
-            sentences.append(_room_sentence(self._all_nodes, self.total))
+            sentences.append(self._room_sentence(self._all_nodes, self.total))
         else:
             sentences += self._group_sentences(self.total)
         return " ".join(sentences)
@@ -233,6 +235,10 @@ class CapacityReport(Report, kw_only=True):
         if self.by in GROUPINGS:
             return f"{self.by} {group.name}"
         return f"the group {self.by}={group.name}"
+
+    def size_of(self, pod: LargestPod) -> str:
+        """Return the requests of a largest pod for a sentence, with "at most" if in doubt."""
+        return f"at most {pod.words}" if self.may_have_less_room else pod.words
 
     @property
     def _all_nodes(self) -> str:
@@ -260,7 +266,7 @@ class CapacityReport(Report, kw_only=True):
         else:
             main = max(self.groups, key=_rank_as_main_pool)
             subject = self.name_of(main)
-        sentences = [_room_sentence(subject, main)]
+        sentences = [self._room_sentence(subject, main)]
         if main.no_room:
             return sentences
         for zone in main.zones:
@@ -272,23 +278,24 @@ class CapacityReport(Report, kw_only=True):
                 return [*sentences, f"In {place}, {group.no_room}."]
         return sentences
 
+    def _room_sentence(self, subject: str, group: CapacityGroup) -> str:
+        """Say how large a pod fits a group, and how much more cpu is free on all its nodes."""
+        subject = capitalized(subject)
+        pod = group.largest_pod
+        if pod is None:
+            return f"{subject} has no room: {group.no_room}."
+        state = "may have room" if self.may_have_less_room else "has room"
+        if group.usable_percent >= _NEARLY_FULL_PERCENT:
+            state = "is nearly full"
+        fits = "fits without tolerations" if group.otherwise_tainted else "fits"
+        if group.tolerations:
+            fits = "fits with its tolerations"
+        sentence = f"{subject} {state}: the largest pod that {fits} has {self.size_of(pod)}"
+        free = group.usable_cpu_milli
+        if free >= 2 * pod.cpu_milli and not self.may_have_less_room:
+            sentence += f", although {format_at_most(CPU, free)} cpu are free"
+        return f"{sentence}."
+
 
 def _rank_as_main_pool(pool: CapacityGroup) -> tuple[bool, int]:
     return not pool.tolerations, pool.resources[CPU].allocatable
-
-
-def _room_sentence(subject: str, group: CapacityGroup) -> str:
-    """Say how large a pod fits a group, and how much more cpu is free on all its nodes together."""
-    subject = capitalized(subject)
-    pod = group.largest_pod
-    if pod is None:
-        return f"{subject} has no room: {group.no_room}."
-    state = "is nearly full" if group.usable_percent >= _NEARLY_FULL_PERCENT else "has room"
-    fits = "fits without tolerations" if group.otherwise_tainted else "fits"
-    if group.tolerations:
-        fits = "fits with its tolerations"
-    sentence = f"{subject} {state}: the largest pod that {fits} has {pod.words}"
-    free = group.usable_cpu_milli
-    if free >= 2 * pod.cpu_milli:
-        sentence += f", although {format_at_most(CPU, free)} cpu are free"
-    return f"{sentence}."

@@ -53,13 +53,15 @@ def _quota_statements(report: CapacityReport) -> Iterator[BriefStatement]:
 
 def _describe_group(name: str, group: CapacityGroup, report: CapacityReport) -> str:
     nodes = format_count(group.node_count, "node")
-    size = f"the largest pod has {group.largest_pod.words}" if group.largest_pod else group.no_room
+    pod = group.largest_pod
+    size = f"the largest pod has {report.size_of(pod)}" if pod else group.no_room
     clauses = [f"{capitalized(name)} ({nodes}): {size}"]
     if group.pod_with_most_memory and group.pod_with_most_memory != group.largest_pod:
-        clauses.append(f"{group.pod_with_most_memory.words} fit too")
+        verb = "may fit" if report.may_have_less_room else "fit"
+        clauses.append(f"{group.pod_with_most_memory.words} {verb} too")
     if group.with_preemption and group.with_preemption != group.largest_pod:
         preemptor = describe_preemptor(report)
-        clauses.append(f"with preemption by {preemptor}, {group.with_preemption.words}")
+        clauses.append(f"with preemption by {preemptor}, {report.size_of(group.with_preemption)}")
     shares = [f"{key} {group.resources[key].percent} %" for key in (CPU, MEMORY, PODS)]
     shares += (f"{key} {other_resource_cell(group, key)}" for key in other_totals(group))
     clauses.append(f"requested: {', '.join(shares)}")
