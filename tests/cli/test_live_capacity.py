@@ -215,3 +215,12 @@ def test_an_option_is_not_silently_ignored_without_the_nodes(
 
     assert answer.code == code
     assert words in answer.out + answer.err
+
+
+def test_the_footer_of_a_healthy_why_asks_as_the_same_user(serve: Serve) -> None:
+    serve()
+
+    text = ask("why", "-n", "other", "--as", "dev", "--token", "secret").out
+
+    assert "kschedx check --all -n other --as dev\n" in text
+    assert "kschedx capacity -n other --as dev\n" in text

@@ -9,7 +9,6 @@ from typing import Annotated
 import typer
 
 from kschedx.base.errors import EXIT_FINDING, UsageError
-from kschedx.cli.arguments.command_line import repeatable_arguments
 from kschedx.cli.arguments.completion import complete_pod
 from kschedx.cli.arguments.options import (
     Details,
@@ -114,7 +113,7 @@ def preempt(
         require_reads_for_all_clear(snapshot)
     report = add_cluster_options(report, sources)
     if fix is not None:
-        write_fix(report, fix, output, repeatable_arguments())
+        write_fix(report, fix, output)
     else:
         writer.write(report, render_preempt)
     return EXIT_FINDING if exit_code and lacks_room else 0

@@ -10,7 +10,6 @@ from typing import TYPE_CHECKING, Annotated, Final
 import typer
 
 from kschedx.base.errors import EXIT_FINDING, KschedxError, UsageError
-from kschedx.cli.arguments.command_line import repeatable_arguments
 from kschedx.cli.arguments.completion import complete_node, complete_target
 from kschedx.cli.arguments.options import (
     AllNamespaces,
@@ -176,7 +175,7 @@ def why(
         require_reads_for_all_clear(snapshot)
     report = add_cluster_options(report, sources)
     if fix is not None:
-        write_fix(report, fix, output, repeatable_arguments())
+        write_fix(report, fix, output)
     else:
         writer.write(report, _render_text, target or "")
     return EXIT_FINDING if exit_code and report.finding else 0

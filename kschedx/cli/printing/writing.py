@@ -8,10 +8,9 @@ objects in the cluster can put them into names and messages.
 import os
 import shutil
 import sys
-from collections.abc import Sequence
 from typing import TYPE_CHECKING, Any
 
-from kschedx.cli.arguments.command_line import repeatable_arguments
+from kschedx.cli.arguments.command_line import repeatable_arguments, source_options
 from kschedx.cli.arguments.options import Display, OutputFormat, PageFormat
 from kschedx.cli.printing.progress import progress_bar
 
@@ -76,18 +75,17 @@ def what_if_of(snapshot: Snapshot | None) -> AssumedCluster | None:
     return AssumedCluster.of(snapshot)
 
 
-def write_fix(report: Any, number: int, output: PageFormat, arguments: Sequence[str] = ()) -> None:
+def write_fix(report: Any, number: int, output: PageFormat) -> None:
     """Write the fix with this `number`, for --fix.
 
-    Text output is a shell script, and any other format gives kustomize patches in YAML. `arguments`
-    is the command line of this run, for suggested commands. Raises KschedxError if the report has
-    no such fix.
+    Text output is a shell script, and any other format gives kustomize patches in YAML. Raises
+    KschedxError if the report has no such fix.
     """
     if output is PageFormat.TEXT:
         from kschedx.output.render.text.fixes import render_fix
         from kschedx.output.reports.printable import printable_report
 
-        sys.stdout.write(render_fix(printable_report(report).fix(number), arguments))
+        sys.stdout.write(render_fix(printable_report(report).fix(number), source_options()))
     else:
         from kschedx.output.render.yaml import render_kustomization
 
@@ -111,6 +109,7 @@ def style_of_stdout(display: Display, snapshot: Snapshot | None, *, details: boo
         ascii_only=not _stdout_can_encode("·…→█▒░"),
         details=details,
         arguments=repeatable_arguments(),
+        source_options=source_options(),
         short_names={} if snapshot is None else short_node_names(snapshot.all(Node)),
     )
 

@@ -7,7 +7,6 @@ arrive.
 """
 
 import math
-import re
 import sys
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import closing, contextmanager, nullcontext, suppress
@@ -18,6 +17,7 @@ from threading import Thread
 from typing import TYPE_CHECKING, Final
 
 from kschedx.base.errors import KschedxError
+from kschedx.cli.arguments.command_line import cluster_options
 from kschedx.cli.arguments.kubectl_options import overrides_of
 from kschedx.cli.arguments.options import (
     Display,
@@ -233,18 +233,7 @@ def add_cluster_options[Report](report: Report, sources: Sources) -> Report:
 
     These commands then run against the cluster that kschedx has read.
     """
-    kubectl = sources.kubectl
-    values = {
-        "--kubeconfig": sources.kubeconfig,
-        "--context": sources.context,
-        "--cluster": kubectl.cluster,
-        "--user": kubectl.user,
-        # Remove "user:password@" from the URL.
-        "--server": kubectl.server and re.sub(r"[^/]*@", "", kubectl.server),
-        "--as": kubectl.as_,
-    }
-    options = [(name, str(value)) for name, value in values.items() if value]
-    options += [("--as-group", group) for group in kubectl.as_group or ()]
+    options = cluster_options(sources)
     if not options:
         return report
     from kschedx.advice.edits.edit import Step

@@ -11,6 +11,19 @@ MANAGEMENT_CONTEXT: Final = "--context=MANAGEMENT_CONTEXT"
 
 A command that begins with it does not get the options that select the examined cluster.
 """
+CLUSTER_OPTIONS: Final = (
+    "--kubeconfig",
+    "--context",
+    "--cluster",
+    "--user",
+    "--server",
+    "--as",
+    "--as-group",
+)
+"""The options of kubectl and kschedx that say which cluster to use, and as whom.
+
+Every printed command repeats them. Options with credentials, such as --token, are never repeated.
+"""
 OPTION_NAMES: Final = {
     "helm": {
         "--kubeconfig": "--kubeconfig",

@@ -207,6 +207,6 @@ def test_deleting_a_dead_node_is_offered_for_a_daemon(kind: str, ready: str, off
     ],
 )
 def test_a_suggested_question_reads_the_same_cluster(command: str, expected: str) -> None:
-    arguments = ("why", "c/d", "-f", "my file", "--details", "--context=prod")
+    options = ("-f", "my file", "--context=prod")
 
-    assert with_source_options(command_line(command), arguments) == expected
+    assert with_source_options(command_line(command), options) == expected

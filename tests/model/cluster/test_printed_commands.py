@@ -91,7 +91,7 @@ NOT_FOR_BUILDERS = {
     | {"--no-fixes", "--with", "--without"},
     "helm_values.py": {"--reset-then-reuse-values"},
     "new_pools.py": {"--enable-autoscaling", "--enable-cluster-autoscaler"},
-    "printed_commands.py": {"-A", "--context", "--filename", "--kubeconfig"},
+    "printed_commands.py": {"-A"},
     "queues.py": {"-a", "-N"},
 }
 """The options that these modules use only for other programs, or add after a builder's check."""

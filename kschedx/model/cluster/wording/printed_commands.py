@@ -6,8 +6,7 @@ so they are quoted for the shell. A builder returns NO_COMMAND if it cannot writ
 
 import json
 import re
-from collections.abc import Iterable, Iterator, Mapping, Sequence
-from itertools import pairwise
+from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, Final
 
 from kschedx.base.lazy_regex import lazy_compile
@@ -25,6 +24,7 @@ from kschedx.model.cluster.wording.command_line import (
     Syntax,
     join_commands,
 )
+from kschedx.model.ecosystem.clients import CLUSTER_OPTIONS
 
 DELETE_IF_FOUND_OPTIONS: Final = ("--wait=false", "--ignore-not-found")
 """The options of `kubectl delete` for a pod that may be gone already.
@@ -33,8 +33,6 @@ Without `--wait=false`, kubectl could wait for the end of a replacement pod with
 """
 _SHORT_OPTIONS: Final = frozenset(("-c", "-f", "-l", "-L", "-n", "-o", "-p"))
 """The short options that these commands may contain. Each takes the next argument as its value."""
-_SOURCE_OPTIONS: Final = ("-f", "--filename", "--context", "--kubeconfig")
-"""The options of kschedx that say which cluster or file to read."""
 _LONG_OPTION: Final = lazy_compile(
     r"--(all-containers|all-namespaces|containers|cascade=(foreground|orphan)|to-revision=\d+"
     r"|delete-emptydir-data|disable-eviction|force|grace-period=\d+"
@@ -75,26 +73,19 @@ def kschedx(command: str, *arguments: str, options: Sequence[str] = ()) -> Comma
     return CommandLine.of("kschedx", command, *arguments, *options)
 
 
-def source_options(arguments: Sequence[str]) -> Iterator[str]:
-    """Yield the command-line arguments that say which cluster or snapshot to read."""
-    for previous, word in pairwise(("", *arguments)):
-        if previous in _SOURCE_OPTIONS or word.partition("=")[0] in _SOURCE_OPTIONS:
-            yield word
+def with_source_options(command: CommandLine, options: Sequence[str]) -> CommandLine:
+    """Add the user's options, such as `-f` and `--context`, to a suggested kschedx command.
 
-
-def with_source_options(command: CommandLine, arguments: Sequence[str]) -> CommandLine:
-    """Add the user's `-f`, `--context` and `--kubeconfig` options to a suggested kschedx command.
-
-    `arguments` is the user's command line. The suggested command then reads the same cluster or
-    file. A command of another program, or one that already names a cluster, is returned unchanged.
+    The suggested command then reads the same cluster or file. A command of another program, or one
+    that already names a cluster, is returned unchanged.
     """
 
     def add_options(call: Call) -> Call:
         words = call.arguments
-        if any(word.startswith(("--context=", "--kubeconfig=")) for word in words):
+        if any(word.partition("=")[0] in CLUSTER_OPTIONS for word in words):
             return call
         end = words.index("--") if "--" in words else len(words)
-        return Call(call.program, (*words[:end], *source_options(arguments), *words[end:]))
+        return Call(call.program, (*words[:end], *options, *words[end:]))
 
     return command.with_calls(add_options) if command.programs == {"kschedx"} else command
 

@@ -19,7 +19,7 @@ from kschedx.base.record import replace
 from kschedx.model.cluster.wording.command_line import (
     CommandLine,
 )
-from kschedx.model.cluster.wording.printed_commands import source_options, with_source_options
+from kschedx.model.cluster.wording.printed_commands import with_source_options
 from kschedx.output.render.text.changes import write_changes
 from kschedx.output.render.text.page import PIPE_WIDTH, Page, Style, wrap
 from kschedx.output.reports.cards.card import Card, CardEntry, NextQuestion, TimelineEvent, WhatToDo
@@ -177,7 +177,7 @@ def _styled_verbatim_line(line: str, row: Row, page: Page) -> tuple[str, str]:
     if row.label is Label.IN_GIT:
         return line, _DIFF_STYLES.get(line[:1], "")
     if isinstance(line, CommandLine):
-        return with_source_options(line, page.style.arguments), ""
+        return with_source_options(line, page.style.source_options), ""
     return line, ""
 
 
@@ -455,7 +455,7 @@ def source_sentence(page: Page) -> str:
 def _write_next_question(page: Page, question: NextQuestion) -> None:
     """Suggest the command for the full answer on one object, or else only name the object."""
     if not question.target:
-        options = (*question.options, *source_options(page.style.arguments))
+        options = (*question.options, *page.style.source_options)
     else:
         options = _follow_up_arguments(question, page.style)
     if options or not question.target:

@@ -21,18 +21,17 @@ _COMMENT_WIDTH: Final = PIPE_WIDTH - len("# ")
 """The width of the text in a comment line."""
 
 
-def render_fix(fix: Fix, arguments: Sequence[str] = ()) -> str:
+def render_fix(fix: Fix, options: Sequence[str] = ()) -> str:
     """Render one fix as a shell script, with its action and its rows as comments.
 
-    `arguments` is the user's command line. Any kschedx command in the script gets the same cluster
-    or snapshot options.
+    `options` say which cluster or snapshot was read. Any kschedx command in the script gets them.
     """
     comments = [*wrap(fix.action, _COMMENT_WIDTH), *_row_lines(fix)]
     if fix.delivery.diffs and not fix.commands:
         comments.append("This fix has no command, so make the change by hand.")
     if fix.confirm_heading:
         comments.append(fix.confirm_heading)
-    confirm_commands = (with_source_options(command, arguments) for command in fix.confirm_commands)
+    confirm_commands = (with_source_options(command, options) for command in fix.confirm_commands)
     lines = [*(f"# {line}" for line in comments), *confirm_commands]
     for command in fix.script_lines:
         lines += command.script_lines() if isinstance(command, CommandLine) else [command]

@@ -74,6 +74,8 @@ class Style(Record):
     """Whether the user gave --details."""
     arguments: tuple[str, ...] = ()
     """The arguments of this run, for suggested commands; empty if it cannot be repeated."""
+    source_options: tuple[str, ...] = ()
+    """The arguments of this run that say what to read, such as -f and --as, without secrets."""
     target: str = ""
     """The argument that names the object asked about, such as "deploy/web"; empty if none does."""
     source: str = ""
