@@ -195,7 +195,7 @@ def _measure_use(
 
 def _priority_class_rows(name: str, snapshot: Snapshot, not_checked: str) -> Iterator[Row]:
     """Yield a note if --priority-class has no effect. Raises KschedxError if it names no class."""
-    if name and snapshot.coverage.has_all(PriorityClass.kind_name):
+    if name and snapshot.was_read(PriorityClass):
         named_preemptor(name, snapshot)
     if name and not_checked:
         yield Row(Label.NOTE, f"--priority-class {name} has no effect: {not_checked}")
