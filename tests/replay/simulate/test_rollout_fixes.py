@@ -82,7 +82,7 @@ def test_preemption_that_cannot_help_is_no_warning() -> None:
 
 def test_rollout_without_a_fix_refers_to_the_pod_that_is_pending_already() -> None:
     report = restart_report(cluster(*TWO_NODES, stateful_set("web", "3", "n1", "n2", "")))
-    style = Style(arguments=("simulate-upgrade", "sts/web", "-f", "c.json"))
+    style = Style(source_options=("-f", "c.json"))
 
     text = render_upgrade(replace(report, fixes=()), style)
 
