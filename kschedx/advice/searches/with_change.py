@@ -340,6 +340,8 @@ class WithChange(FixContext):
         goal = self.tried.goal
         if self._workload is None or self.tried.owner not in goal.run.world.target_workloads:
             return False
+        if goal.overwrites_replicas(self._edits, self._workload):
+            return True
         corrects = self._corrects_change or _edits_new_rule(self._edits, self._pod, goal.cluster)
         return _is_only_in_change(self._edits, self._workload, goal.cluster, corrects=corrects)
 

@@ -13,7 +13,8 @@ from functools import cached_property
 from itertools import chain
 from typing import TYPE_CHECKING, Final
 
-from kschedx.advice.edits.edit import Edit
+from kschedx.advice.edits.edit import Edit, Edits
+from kschedx.advice.edits.workloads import ReduceReplicas
 from kschedx.base.record import Record
 from kschedx.changes.detection.result import AssessmentOptions
 from kschedx.changes.detection.runs import as_script_run, drain_in
@@ -30,6 +31,7 @@ from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.views.cluster_view import ClusterView
 from kschedx.model.cluster.workloads.operators import operator_of_pod
 from kschedx.model.cluster.workloads.ownership import Owner
+from kschedx.model.snapshot.snapshot import key_of
 from kschedx.replay.simulate.controllers.templates import pod_from_template
 from kschedx.replay.simulate.effect_reader import active_pods_of
 from kschedx.replay.simulate.scenario import Simulated
@@ -167,6 +169,16 @@ class RiskOfChange(Record, dict=True):
             after.get(kind, key) for kind in LIMIT_KINDS for key in before.changed_keys(kind, after)
         )
         return [item for item in items if item and item.namespace == self.owner.namespace]
+
+    def overwrites_replicas(self, edits: Edits, item: Workload) -> bool:
+        """Return whether the edits lower the replicas, and the user's script would set them again.
+
+        `item` is the workload as the script leaves it.
+        """
+        if not any(isinstance(edit, ReduceReplicas) for edit in edits):
+            return False
+        stored = self.cluster.snapshot.get(type(item), key_of(item))
+        return bool(as_script_run(self.run) and stored and stored.replicas != item.replicas)
 
     def must_follow_script(self, edit: Edit) -> bool:
         """Return whether an edit must come after the user's script, which would overwrite it."""

@@ -120,6 +120,19 @@ def test_a_script_has_the_risks_of_the_command_for_that_change(name):
         assert findings(before) == findings(after), script
 
 
+@pytest.mark.parametrize(
+    "command", ["scale --replicas=6", """patch -p '{"spec":{"replicas":6}}'"""]
+)
+def test_a_script_that_scales_too_far_gets_the_fix_with_fewer_replicas(command):
+    cluster = "-f", CLUSTERS["reports/drain-with-empty-dir-and-budget"], "--complete"
+
+    report = tried(cluster, f"kubectl {command} deployment/cache -n shop")
+
+    assert fixes_of(report)[0] == "scale Deployment shop/cache from 6 to 4 replicas"
+    # The script would undo a `kubectl scale` that runs before it.
+    assert "--replicas=4" not in json.dumps(report["fixes"][0])
+
+
 def _image(spec):
     spec["template"]["spec"]["containers"][0]["image"] = "registry.example/new:2"
 
