@@ -24,6 +24,8 @@ of its namespace from etcd. So only namespaces in which something is wrong are q
   in one request each.
 * If `preempt` names a workload without a Pending pod, the Events on preempted pods, in one request.
 
+The requests for Events are sent in one wave, except those that depend on the result of another.
+
 For these commands, `read.py` sends two more requests: for CronJobs, and for Leases except those of
 nodes.
 
@@ -34,7 +36,8 @@ takes longer.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
+from functools import partial
 from itertools import chain
 from typing import Final, NamedTuple
 
@@ -72,7 +75,7 @@ from kschedx.model.snapshot.kinds import BY_TYPE, POD_OWNERS, find_kind
 from kschedx.model.snapshot.other_objects import without_unrelated_custom_objects
 from kschedx.model.snapshot.snapshot import Snapshot
 
-_MAX_PARALLEL: Final = 6
+_MAX_PARALLEL: Final = 8
 """Maximum number of requests at a time. It is lower than for other kinds, to spare etcd."""
 _MAX_REQUESTS_BY_UID: Final = 3
 """Maximum number of objects per namespace whose Events are requested one object at a time.
@@ -93,6 +96,7 @@ _MAX_NAME_PREFIX: Final = 40
 
 Generated pod names truncate a long workload name, but always keep this many characters.
 """
+_WARNINGS: Final = "type=Warning"
 _EVENT_KIND: Final = BY_TYPE[Event]
 _WORKLOAD_AND_POD_KINDS: Final[tuple[type[Object], ...]] = (*POD_OWNERS, Pod)
 
@@ -128,6 +132,81 @@ class EventScope(NamedTuple):
         return NamedTarget(first, namespace, rest[-1])
 
 
+class _Request(NamedTuple):
+    """A request for Events, with the arguments of `Lister.select`."""
+
+    namespace: str
+    selector: str = ""
+    all_pages: bool = False
+
+
+_REMOVED_NODES: Final = _Request("default", "reason=RemovingNode")
+_ALL_VICTIMS: Final = _Request("", f"reason={PREEMPTED}")
+
+
+class _EventLists(dict[_Request, ListResult]):
+    """The result of each request for Events. A request that has not been sent is sent on use."""
+
+    def __init__(self, lister: Lister, wave: Iterable[_Request]) -> None:
+        """Send the requests of `wave` together, so that they cost one round trip."""
+        self._lister = lister
+        in_parallel(self.__getitem__, list(dict.fromkeys(wave)), _MAX_PARALLEL)
+
+    def __missing__(self, request: _Request) -> ListResult:
+        namespace, selector, all_pages = request
+        self[request] = self._lister.select(_EVENT_KIND, namespace, selector, all_pages=all_pages)
+        return self[request]
+
+    def events_of(self, requests: Iterable[_Request]) -> Mapping[str, Object]:
+        """Return the Events of those requests that succeed."""
+        lists = (self[request].objects or {} for request in requests)
+        return {key: event for events in lists for key, event in events.items()}
+
+
+class _Wanted(NamedTuple):
+    """The objects and the namespaces whose Events may explain a question."""
+
+    waiting: Mapping[str, Sequence[Object]]
+    """The Pending pods and their unbound claims, for each namespace in which Events are read."""
+    warning_namespaces: set[str]
+    asked_namespaces: set[str]
+    """The namespaces that the question is about."""
+
+    def first_requests(self, namespace: str) -> list[_Request]:
+        """Return the requests for a namespace that are needed whatever the others return."""
+        if len(uids := self._uids(namespace)) > _MAX_REQUESTS_BY_UID or "" in uids:
+            return [_Request(namespace, all_pages=True)]
+        # An object that no scheduler has tried waits for a provisioner, a gate or a scheduler. The
+        # Events of other objects show which pod runs that component.
+        if not all(map(_was_tried_by_scheduler, self.waiting[namespace])):
+            return [_Request(namespace)]
+        return self.narrow_requests(namespace)
+
+    def narrow_requests(self, namespace: str) -> list[_Request]:
+        """Return a request for each waiting object of a namespace, and one for its Warnings."""
+        selectors = [f"involvedObject.uid={uid}" for uid in sorted(self._uids(namespace))]
+        if namespace in self.warning_namespaces:
+            selectors.append(_WARNINGS)
+        return [_Request(namespace, selector) for selector in selectors]
+
+    def victim_requests(self) -> list[_Request]:
+        """Return the request for the pods that a waiting or asked pod may replace, if any.
+
+        A preempted pod is gone, so its Events can be found only by their reason.
+        """
+        waiting = chain.from_iterable(self.waiting.values())
+        namespaces = {item.namespace for item in waiting if item.metadata.controller}
+        namespaces |= (self.asked_namespaces & self.warning_namespaces) - {""}
+        return _requests_by_reason(namespaces, PREEMPTED)
+
+    def _uids(self, namespace: str) -> set[str]:
+        # The Events of a static pod have another UID than its mirror pod, so no UID selects them.
+        return {
+            "" if MIRROR_POD_ANNOTATION in item.metadata.annotations else item.metadata.uid
+            for item in self.waiting[namespace]
+        }
+
+
 def with_events_and_owners(snapshot: Snapshot, lister: Lister, scope: EventScope) -> Snapshot:
     """Return the snapshot with the Events and the owners of the pods and workloads in `scope`.
 
@@ -156,12 +235,31 @@ def with_events_and_owners(snapshot: Snapshot, lister: Lister, scope: EventScope
     elif len(warning_namespaces) > _MAX_WARNING_REQUESTS:
         warning_namespaces = asked_namespaces | {""}
 
-    snapshot = _with_events(snapshot, lister, subjects, warning_namespaces, asked_namespaces)
-    if scope.everything or any(isinstance(item, Pod) and item.pending for item in subjects):
-        snapshot = _with_removed_nodes(snapshot, lister)
-    snapshot = _with_preemption_events(snapshot, lister, scope)
-    if scope.everything or has_troubled_subject:
-        snapshot = _with_scaling_events(snapshot, lister)
+    wanted = _Wanted(
+        _waiting_objects(snapshot, subjects, warning_namespaces),
+        warning_namespaces,
+        asked_namespaces,
+    )
+    has_pending_subject = any(isinstance(item, Pod) and item.pending for item in subjects)
+    reads_removals = (scope.everything or has_pending_subject) and snapshot.was_read(Node)
+    reads_all_victims = _may_have_preempted(snapshot, scope)
+    scaling = _scaling_requests(snapshot) if scope.everything or has_troubled_subject else []
+    lists = _EventLists(
+        lister,
+        chain(
+            *map(wanted.first_requests, sorted(wanted.waiting)),
+            wanted.victim_requests(),
+            [_REMOVED_NODES] if reads_removals else [],
+            [_ALL_VICTIMS] if reads_all_victims else [],
+            scaling,
+        ),
+    )
+    snapshot = _with_events(snapshot, lists, wanted)
+    if reads_removals:
+        snapshot = _with_removed_nodes(snapshot, lister, lists.events_of([_REMOVED_NODES]).values())
+    if reads_all_victims:
+        snapshot = _with_victims(snapshot, lists[_ALL_VICTIMS])
+    snapshot = snapshot.with_objects(lists.events_of(scaling).values())
 
     if scope.everything:
         subjects += (
@@ -203,35 +301,39 @@ def _covering_namespace(namespaces: set[str]) -> str:
     return "" if len(namespaces) > 1 else min(namespaces)
 
 
-def _with_preemption_events(snapshot: Snapshot, lister: Lister, scope: EventScope) -> Snapshot:
-    """Add the Events on preempted pods, if `preempt` names a workload without a Pending pod.
+def _requests_by_reason(namespaces: set[str], reason: str) -> list[_Request]:
+    """Return one request for the Events with this reason in these namespaces; none for none."""
+    return [_Request(_covering_namespace(namespaces), f"reason={reason}")] if namespaces else []
+
+
+def _may_have_preempted(snapshot: Snapshot, scope: EventScope) -> bool:
+    """Return whether `preempt` names a workload without a Pending pod.
 
     Such a workload may already have preempted others, in any namespace.
     """
     if not scope.preemptor:
-        return snapshot
+        return False
     kind_word, namespace, name = EventScope(scope.namespace, scope.preemptor).parse_target(snapshot)
     subjects = _find_subjects(snapshot, (), kind_word, namespace, name)
     pods = [item for item in subjects if isinstance(item, Pod)]
     names_a_pod = any(pod.name == name for pod in pods)
     has_unscheduled_pod = any(pod.pending and not pod.spec.node_name for pod in pods)
-    if not pods or names_a_pod or has_unscheduled_pod:
-        return snapshot
-    result = lister.select(_EVENT_KIND, "", f"reason={PREEMPTED}")
+    return bool(pods) and not names_a_pod and not has_unscheduled_pod
+
+
+def _with_victims(snapshot: Snapshot, result: ListResult) -> Snapshot:
+    """Add the Events on preempted pods, or a note on why they were not read."""
     if result.objects is None:
         return replace(snapshot, notes=(*snapshot.notes, f"{result.failure_reason}: events"))
     return snapshot.with_objects(result.objects.values())
 
 
-def _with_removed_nodes(snapshot: Snapshot, lister: Lister) -> Snapshot:
+def _with_removed_nodes(snapshot: Snapshot, lister: Lister, events: Collection[Object]) -> Snapshot:
     """Add the Events on removed nodes, and the Lease of the node that was removed last.
 
     That Lease shows whether the kubelet still runs. If the cluster has no nodes and no such
     Events, all Leases of nodes are added.
     """
-    if not snapshot.was_read(Node):
-        return snapshot
-    events = (lister.select(_EVENT_KIND, "default", "reason=RemovingNode").objects or {}).values()
     removals = sorted(
         (event.last_seen_at, event.involved_object.name)
         for event in events
@@ -247,16 +349,12 @@ def _with_removed_nodes(snapshot: Snapshot, lister: Lister) -> Snapshot:
     return snapshot.with_objects([*events, *leases])
 
 
-def _with_scaling_events(snapshot: Snapshot, lister: Lister) -> Snapshot:
-    """Add the Events on the scaling of Deployments, which show which of them have grown."""
+def _scaling_requests(snapshot: Snapshot) -> list[_Request]:
+    """Return the request for the Events that show which Deployments have grown, if any."""
     deployments = snapshot.all(Deployment).values()
     # At generation 1, a Deployment's spec, with its replicas, has never been changed.
     namespaces = {item.namespace for item in deployments if item.metadata.generation > 1}
-    if not namespaces:
-        return snapshot
-    namespace = _covering_namespace(namespaces)
-    result = lister.select(_EVENT_KIND, namespace, f"reason={SCALING}")
-    return snapshot.with_objects((result.objects or {}).values())
+    return _requests_by_reason(namespaces, SCALING)
 
 
 def with_creation_failures(snapshot: Snapshot, lister: Lister) -> Snapshot:
@@ -341,26 +439,25 @@ def _find_by_name_prefix(
     return matches
 
 
-def _with_events(
-    snapshot: Snapshot,
-    lister: Lister,
-    subjects: Iterable[Object],
-    warning_namespaces: set[str],
-    asked_namespaces: set[str],
-) -> Snapshot:
-    """Add all Events of the Pending pods and their claims, and the Warnings of some namespaces.
-
-    The user's question is about the `asked_namespaces`. If RBAC forbids a request, that gets a note
-    only in one of those, or in a namespace with one of the Pending pods.
-    """
-    waiting: dict[str, list[Object]] = {namespace: [] for namespace in warning_namespaces}
+def _waiting_objects(
+    snapshot: Snapshot, subjects: Iterable[Object], namespaces: set[str]
+) -> dict[str, list[Object]]:
+    """Return the Pending `subjects` and their claims by namespace, with all of `namespaces`."""
+    waiting: dict[str, list[Object]] = {namespace: [] for namespace in namespaces}
     pods = (subject for subject in subjects if isinstance(subject, Pod))
     for item in event_subjects(pods, snapshot):
         waiting.setdefault(item.namespace, []).append(item)
+    return waiting
 
-    def read(namespace: str) -> list[ListResult]:
-        return list(_read_events(lister, namespace, waiting[namespace], warning_namespaces))
 
+def _with_events(snapshot: Snapshot, lists: _EventLists, wanted: _Wanted) -> Snapshot:
+    """Add all Events of the Pending pods and their claims, and the Warnings of some namespaces.
+
+    If RBAC forbids a request, that gets a note only in a namespace that the question is about, or
+    in one with one of the Pending pods.
+    """
+    waiting, _, asked_namespaces = wanted
+    read = partial(_read_events, lists, wanted)
     events: dict[str, Object] = {}
     notes = set()
     unread = set()
@@ -383,17 +480,11 @@ def _with_events(
             notes.add(f"{result.failure_reason}: events")
             unread.add(Event.kind_name)
 
-    # A pod that waits or is asked about may replace a preempted one. That pod is gone, so its
-    # Events can be found only by their reason.
-    preemption_namespaces = {
-        item.namespace for items in waiting.values() for item in items if item.metadata.controller
-    }
-    preemption_namespaces |= (asked_namespaces & warning_namespaces) - {""}
-    events.update(_read_events_by_reason(lister, preemption_namespaces, PREEMPTED))
+    events.update(lists.events_of(wanted.victim_requests()))
     # Cluster Autoscaler does not say which node group is at its maximum. The scale-ups for other
     # replicas show that.
     at_maximum = {event.namespace for event in events.values() if _reports_maximum(event)}
-    events.update(_read_events_by_reason(lister, at_maximum, TRIGGERED_SCALE_UP))
+    events.update(lists.events_of(_requests_by_reason(at_maximum, TRIGGERED_SCALE_UP)))
     coverage = snapshot.coverage.with_unreadable(unread)
     coverage = coverage.with_omission(Omission.SOME_WARNINGS, applies=lacks_warnings)
     read_in = {**(coverage.namespaces_read or {}), Event.kind_name: frozenset(read_namespaces)}
@@ -405,18 +496,6 @@ def _with_events(
     )
 
 
-def _read_events_by_reason(
-    lister: Lister, namespaces: set[str], reason: str
-) -> Mapping[str, Object]:
-    """Return the Events with this reason, from one request that covers all the namespaces."""
-    if not namespaces:
-        return {}
-    return (
-        lister.select(_EVENT_KIND, _covering_namespace(namespaces), f"reason={reason}").objects
-        or {}
-    )
-
-
 def _reports_maximum(event: Object) -> bool:
     """Return whether an Event says that Cluster Autoscaler has a node group at its maximum."""
     if not isinstance(event, Event) or event.reason != "NotTriggerScaleUp":
@@ -424,39 +503,24 @@ def _reports_maximum(event: Object) -> bool:
     return any(phrase.meaning is Meaning.MAX_SIZE for phrase in phrases_in(event.message))
 
 
-def _read_events(
-    lister: Lister, namespace: str, waiting: Sequence[Object], warning_namespaces: set[str]
-) -> Iterator[ListResult]:
-    """List the Events of the `waiting` pods and claims of one namespace, one result per request.
+def _read_events(lists: _EventLists, wanted: _Wanted, namespace: str) -> list[ListResult]:
+    """Return the results for one namespace, and send narrower requests for a list that is cut off.
 
-    If the namespace is among the `warning_namespaces`, also list its Warnings. A result that has
-    both objects and a reason was cut off.
+    A result that has both objects and a reason was cut off.
     """
-    # The Events of a static pod have another UID than its mirror pod, so no UID can select them.
-    uids = {
-        "" if MIRROR_POD_ANNOTATION in item.metadata.annotations else item.metadata.uid
-        for item in waiting
-    }
-    if len(uids) > _MAX_REQUESTS_BY_UID or "" in uids:
-        yield lister.select(_EVENT_KIND, namespace, all_pages=True)
-        return
-    # An object that no scheduler has tried waits for a provisioner, a gate or a scheduler. The
-    # Events of other objects show which pod runs that component.
-    if not all(map(_was_tried_by_scheduler, waiting)):
-        all_events = lister.select(_EVENT_KIND, namespace)
-        # If this list is cut off, the narrower requests below follow, so it needs no note.
-        yield replace(all_events, failure_reason="") if all_events.objects else all_events
-        is_cut_off = bool(all_events.objects and all_events.failure_reason)
-        if not is_cut_off:
-            return
-    for uid in sorted(uids):
-        yield lister.select(_EVENT_KIND, namespace, f"involvedObject.uid={uid}")
-    if namespace in warning_namespaces:
-        warnings = lister.select(_EVENT_KIND, namespace, "type=Warning")
-        yield warnings
+    results = []
+    requests = wanted.first_requests(namespace)
+    for request in requests:  # the loop appends to this list
+        result = lists[request]
+        is_cut_off = bool(result.objects and result.failure_reason)
+        if is_cut_off and request == _Request(namespace):
+            requests += wanted.narrow_requests(namespace)
+            result = replace(result, failure_reason="")  # with these, it needs no note
         # The part that was cut off may have the only sign of why a pod is not created.
-        if warnings.objects and warnings.failure_reason:
-            yield lister.select(_EVENT_KIND, namespace, f"reason={FAILED_CREATE}")
+        elif is_cut_off and request.selector == _WARNINGS:
+            requests += _requests_by_reason({namespace}, FAILED_CREATE)
+        results.append(result)
+    return results
 
 
 def _needs_events(item: Object, snapshot: Snapshot) -> bool:

@@ -2,6 +2,7 @@
 
 from collections.abc import Sequence
 from pathlib import Path
+from threading import Barrier
 
 import pytest
 
@@ -317,3 +318,18 @@ def test_scale_ups_for_other_replicas_are_read_if_a_group_is_at_its_maximum() ->
     snapshot = read(server, EventScope(None, "shop/web-a"))
 
     assert "shop/web-b.TriggeredScaleUp" in snapshot.all(Event)
+
+
+def test_requests_for_events_are_all_sent_before_any_is_answered() -> None:
+    scope, expected = LISTS["a pod"]
+    all_sent = Barrier(len(expected), timeout=10)
+
+    class Waiting(ListingServer):
+        def get(self, path: str, **options: object) -> HttpResponse:
+            if "/events?" in path:
+                all_sent.wait()
+            return super().get(path, **options)
+
+    read(server := Waiting(SMALL), scope)
+
+    assert event_lists(server) == sorted(expected)
