@@ -43,6 +43,17 @@ class KschedxError(Exception):
         self.exit_code = exit_code
 
 
+class LateReadError(Exception):
+    """Error for a request that fails while an answer is being computed.
+
+    It is no KschedxError, because code that catches those would take it for a fact of the cluster.
+    """
+
+    def __init__(self, problem: KschedxError) -> None:
+        super().__init__(problem.message)
+        self.problem = problem
+
+
 class UsageError(KschedxError):
     """Error for an option or argument that is invalid regardless of the input."""
 

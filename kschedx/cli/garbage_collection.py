@@ -35,7 +35,9 @@ def resume_after_reading(snapshot: Snapshot) -> None:
     gc.freeze()
     # Indexing the cluster allocates more objects for each pod and node, which are not garbage
     # either. So collect less often in a larger cluster.
-    object_count = sum(map(len, snapshot.objects.values()))
+    from kschedx.model.snapshot.on_demand import read_so_far
+
+    object_count = sum(len(read_so_far(items)) for items in snapshot.objects.values())
     gc.set_threshold(max(_MIN_THRESHOLD, 10 * object_count))
     gc.enable()
 

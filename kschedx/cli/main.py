@@ -26,7 +26,12 @@ import typer.completion
 from typer.core import TyperGroup
 
 from kschedx import __version__
-from kschedx.base.errors import EXIT_INPUT_UNUSABLE, EXIT_INTERNAL_ERROR, KschedxError
+from kschedx.base.errors import (
+    EXIT_INPUT_UNUSABLE,
+    EXIT_INTERNAL_ERROR,
+    KschedxError,
+    LateReadError,
+)
 from kschedx.base.words import printable
 from kschedx.cli.arguments.command_line import ARGUMENTS
 from kschedx.cli.arguments.completion import completion_script
@@ -251,11 +256,12 @@ def run(arguments: Sequence[str], program: str = "kschedx") -> int:
         return _invoke(program, words, context)
     except typer.TyperException as error:
         return _report_usage_error(error, words)
-    except KschedxError as error:
-        _print_error(f"error[{error.code}]: {error.message}", error.hint)
-        for part in error.parts:
+    except (KschedxError, LateReadError) as error:
+        problem = error.problem if isinstance(error, LateReadError) else error
+        _print_error(f"error[{problem.code}]: {problem.message}", problem.hint)
+        for part in problem.parts:
             _print_error(f"  {part.message}", part.hint, indent="    ")
-        return error.exit_code
+        return problem.exit_code
     except KeyboardInterrupt:
         return EXIT_INTERRUPTED
     except BrokenPipeError:

@@ -191,8 +191,8 @@ def _choose_kind_among_api_groups(
         if other.kind == kind.name and other.type_or_deferred in _TARGET_KINDS
     )
     for candidate in (kind, *namesakes):
-        objects = snapshot.all(candidate.type).values()
-        if matches_by_name(snapshot, objects, name, key_namespace or namespace):
+        scope = key_namespace or namespace
+        if matches_by_name(snapshot, snapshot.within(candidate.type, scope).values(), name, scope):
             return candidate
     return kind
 
@@ -448,10 +448,11 @@ def find_object_by_name(
     `noun` is what the error calls the kind. By default, that is `kind.name`.
     """
     noun = noun or kind.name
-    items = list(snapshot.all(kind.type).values())
     namespace = namespace if kind.namespaced else None
-    if matches := matches_by_name(snapshot, items, name, namespace):
+    in_scope = snapshot.within(kind.type, namespace).values()
+    if matches := matches_by_name(snapshot, in_scope, name, namespace):
         return _only_match(matches, "ambiguous-workload", f"{noun}s")
+    items = list(snapshot.all(kind.type).values())
     require_namespace_read(snapshot, namespace)
     similar = [full_name(item) for item in _find_similar_objects(name, items, namespace)]
     place = f"{namespace}/" if namespace is not None else ""

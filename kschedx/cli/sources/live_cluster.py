@@ -39,6 +39,7 @@ if TYPE_CHECKING:
     from kschedx.input.live.link_ends import LinkEndReader
     from kschedx.input.live.lister import PodListener
     from kschedx.input.live.metrics import MetricsReader
+    from kschedx.input.live.replica_sets import ReplicaSetReader
     from kschedx.model.api.pod import Pod
     from kschedx.model.cluster.views.cluster_view import ClusterView
     from kschedx.model.cluster.views.view_builder import ViewBuilder
@@ -110,7 +111,12 @@ class LiveCluster:
         default_namespace = needs.namespace or self.namespace or "default"
         with hidden_progress():  # a credentials plugin may prompt
             cluster = self.access.connect()
+        replica_sets = None
         try:
+            follower = self._follower_for(cluster)
+            # A follower has all ReplicaSets in memory, and --verbose counts them.
+            if follower is None and not display.verbose:
+                replica_sets = self._replica_set_reader(cluster, needs)
             bar = progress_bar(sys.stderr, "reading the cluster", quiet=display.quiet)
             background_import = (
                 _import_in_background("kschedx.answers.pending.why") if listener else nullcontext()
@@ -125,11 +131,13 @@ class LiveCluster:
                     events=needs.event_scope,
                     with_operators=needs.reads_operators,
                     listener=listener,
-                    follower=self._follower_for(cluster),
+                    follower=follower,
+                    replica_sets=replica_sets,
                     api_of=partial(LiveApi, self.access.connect),
                 )
         finally:
-            cluster.close()
+            if replica_sets is None:  # otherwise, the answer's requests save their handshakes
+                cluster.close()
         if snapshot.coverage.covered_namespaces:
             from kschedx.input.live.own_rights import read_rights
 
@@ -137,6 +145,18 @@ class LiveCluster:
             snapshot = replace(snapshot, find_rights=find_rights)
         names = cloud_names(self.access.resolved_context)
         return replace(snapshot, context_namespace=self.namespace, cloud_names=names)
+
+    def _replica_set_reader(
+        self, cluster: ClusterConnection, needs: Needs
+    ) -> ReplicaSetReader | None:
+        """Return what reads ReplicaSets on demand; None if the answer would use all of them."""
+        sources = self._sources
+        namespace = needs.history_namespace
+        if not namespace or sources.with_files or sources.without or sources.add_nodes:
+            return None
+        from kschedx.input.live.replica_sets import ReplicaSetReader
+
+        return ReplicaSetReader(cluster, self.access.connect, namespace)
 
     def _follower_for(self, cluster: ClusterConnection) -> Follower | None:
         if self.follower is None:

@@ -47,6 +47,8 @@ class Needs(NamedTuple):
     """The PriorityClasses that --accept makes expendable."""
     head_start: bool = False
     """Whether to index the pods of a live cluster while they still arrive."""
+    all_history: bool = True
+    """Whether the answer may use the ReplicaSets of all namespaces, as every simulation does."""
     reactions: bool = True
     """Whether to simulate how controllers react to --with and --without."""
     takes_excerpts: bool = False
@@ -72,6 +74,20 @@ class Needs(NamedTuple):
             return None
         is_for_all = self.events is EventsToRead.ALL
         return EventScope(self.namespace, self.target, is_for_all, self.preemptor)
+
+    @property
+    def history_namespace(self) -> str | None:
+        """The namespace whose ReplicaSets are read first, and others on demand; None for all."""
+        from kschedx.model.snapshot.kinds import find_kind
+
+        if self.all_history or not self.target:
+            return None
+        match self.target.split("/"):
+            case [_, namespace, _]:  # KIND/NAMESPACE/NAME
+                return namespace
+            case [first, _] if not (self.namespace or find_kind(first)):
+                return first
+        return self.namespace
 
     def fallback_namespaces(self, default: str) -> tuple[str, ...]:
         """Return the namespaces to read if the user may not list all pods, the likeliest first.

@@ -453,6 +453,8 @@ def _are_holders_worth_showing(
 def _requests_by_holder(nodes: Sequence[str], resource: str, evidence: Evidence) -> Counter[str]:
     """Return how much of a resource each workload requests or has reserved on the nodes."""
     amounts = Counter[str]()
+    pods = (view.pod for node in nodes for view in evidence.cluster.nodes[node].pods)
+    evidence.snapshot.expect_controllers_of(pods)
     for node in nodes:
         for pod in evidence.cluster.nodes[node].pods:
             if amount := pod.requests.get(resource, 0):

@@ -26,6 +26,7 @@ Differences: after a lost connection only the page is requested again, not the w
 
 from __future__ import annotations
 
+import threading
 import time
 from collections.abc import Callable, Mapping, Sequence
 from email.utils import parsedate_to_datetime
@@ -216,6 +217,8 @@ class Lister(RetryingReader):
         self._progress = progress
         self._listener = listener
         self._version: str | None = None
+        self._knows_version = threading.Event()
+        """Set when `begin` has ended. The listener needs the version, but pods may come first."""
         self._forbidden_paths: set[str] = set()
         """The lists that `select` was refused. Another request would only fill the audit log."""
         self.only_namespaces: Sequence[str] = ()
@@ -241,7 +244,10 @@ class Lister(RetryingReader):
         paths = self._follower.lists_of_pods if self._follower else ()
         tests = (partial(self._may_list_pods, path) for path in paths)
         steps: list[Callable[[], Any]] = [self.version, self.discover, *tests]
-        version, _, *rights = in_parallel(call, steps, len(steps))
+        try:
+            version, _, *rights = in_parallel(call, steps, len(steps))
+        finally:
+            self._knows_version.set()
         if self._follower is not None:
             # A watch is authorized only at its start, and does not notice a silent connection.
             if self.has_lost_connection or not all(rights):
@@ -487,6 +493,7 @@ class Lister(RetryingReader):
                     raise self._endless_list_error(kind)
                 self._progress(kind.plural, len(objects), 0)
                 if listener is not None:
+                    self._knows_version.wait()
                     listener.add(cast("Mapping[str, Pod]", page.objects), self._version)
         except (NotStreamableError, NoAnswerError) as error:
             if listener is not None:

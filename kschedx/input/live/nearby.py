@@ -72,6 +72,7 @@ from kschedx.model.snapshot.events import (
     workloads_lacking_pods,
 )
 from kschedx.model.snapshot.kinds import BY_TYPE, POD_OWNERS, find_kind
+from kschedx.model.snapshot.on_demand import read_so_far
 from kschedx.model.snapshot.other_objects import without_unrelated_custom_objects
 from kschedx.model.snapshot.snapshot import Snapshot
 
@@ -215,7 +216,10 @@ def with_events_and_owners(snapshot: Snapshot, lister: Lister, scope: EventScope
     target = scope.parse_target(snapshot)
     kind_word, namespace, name = NamedTarget("", "", "") if scope.everything else target
     # "Troubled" objects are Pending pods, and workloads that have too few pods.
-    lacking_pods = workloads_lacking_pods(snapshot) if snapshot.was_read(Pod) else []
+    # Of a kind that is read on demand, those that lack pods have been read.
+    at_hand = {kind: read_so_far(items) for kind, items in snapshot.objects.items()}
+    has_pods = snapshot.was_read(Pod)
+    lacking_pods = workloads_lacking_pods(replace(snapshot, objects=at_hand)) if has_pods else []
     troubled = [*(pod for pod in snapshot.all(Pod).values() if pod.pending), *lacking_pods]
     subjects = _find_subjects(snapshot, troubled, kind_word, namespace, name)
     names_custom_kind = any(custom_kinds_called(kind_word, lister))
@@ -429,7 +433,7 @@ def _find_by_name_prefix(
     prefixes = {name[:_MAX_NAME_PREFIX]}
     # Pods come last, when the prefixes of all workloads are known.
     for kind in _WORKLOAD_AND_POD_KINDS:
-        items = [item for item in snapshot.all(kind).values() if namespace in ("", item.namespace)]
+        items = snapshot.within(kind, namespace).values()
         if with_owned:
             for item in items:
                 if any(owner.name == name for owner in item.metadata.owner_references):

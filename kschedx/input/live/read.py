@@ -1,9 +1,10 @@
 """Reading of a live cluster into a Snapshot, several kinds in parallel, as far as RBAC allows.
 
 `read_cluster` collects the objects from which a command computes its answer. Up to 32 lists are
-requested at a time. If a kind cannot be read, reading continues with a note to the user, and the
-rules that need this kind are not checked. If the server refuses to list all pods, only the
-namespaces that the user asks about are read: see `own_namespaces.py`.
+requested at a time, besides the pods, ReplicaSets and nodes, which do not wait for discovery. If a
+kind cannot be read, reading continues with a note to the user, and the rules that need this kind
+are not checked. If the server refuses to list all pods, only the namespaces that the user asks
+about are read: see `own_namespaces.py`.
 
 There is no note for the kinds in `kinds.ADD_ONS`, such as CronJobs, Leases, webhooks, and the kinds
 of operators, of Argo Rollouts and of Kueue. Only the answers that need such a kind say "not
@@ -14,6 +15,7 @@ The settings in operators' resources are not read for `why` about a pod, or for 
 """
 
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
+from concurrent.futures import Future
 from functools import partial
 from typing import TYPE_CHECKING, Final
 
@@ -35,7 +37,7 @@ from kschedx.input.live.nearby import (
     with_events_and_owners,
 )
 from kschedx.input.live.retries import FORBIDDEN, Transport
-from kschedx.input.live.threads import in_parallel
+from kschedx.input.live.threads import in_background, in_parallel
 from kschedx.model.api.cluster_autoscaler import STATUS_CONFIG_MAP
 from kschedx.model.api.core import ConfigMap
 from kschedx.model.api.event import Event
@@ -49,6 +51,7 @@ from kschedx.model.api.pod import Pod, PodSpec
 from kschedx.model.api.scheduling import KubePodGroup, KubeWorkload
 from kschedx.model.api.workloads.deployment import Deployment
 from kschedx.model.api.workloads.job import CronJob
+from kschedx.model.api.workloads.replicaset import ReplicaSet
 from kschedx.model.ecosystem.drift import DRIFT_RULES
 from kschedx.model.snapshot import kinds
 from kschedx.model.snapshot.coverage import InputCoverage, Omission
@@ -58,6 +61,7 @@ from kschedx.model.snapshot.snapshot import Snapshot
 
 if TYPE_CHECKING:
     from kschedx.input.live.follower import Follower
+    from kschedx.input.live.replica_sets import ReplicaSetReader
 
 _MAX_KINDS_NAMED: Final = 3
 """Maximum number of unread kinds that one note lists by name."""
@@ -70,6 +74,50 @@ _GANG_REFERENCES: Final[Mapping[type[Object], Callable[[PodSpec], object]]] = {
 """For each gang scheduling kind, the field by which a pod refers to such an object."""
 _ON_DEMAND: Final = (Event, OtherObject, PodMetrics, *_GANG_REFERENCES)
 """The kinds that are not listed with the others, but only if the answer needs them."""
+_CONFIG_MAPS: Final[Mapping[object, str]] = {
+    QUEUE: VOLCANO_CONFIG_MAP,
+    CLUSTER_QUEUE: KUEUE_CONFIG_MAP,
+    Node: STATUS_CONFIG_MAP,
+}
+"""The ConfigMap that is read if a kind has objects: schedulers' settings, autoscaler's status."""
+
+
+class _Lists:
+    """Lists kinds in the whole cluster, each as early as it can be requested."""
+
+    def __init__(self, lister: Lister) -> None:
+        self._lister = lister
+        self._started: dict[object, Future[ListResult]] = {}
+        self._config_maps: dict[object, ListResult] = {}
+
+    def start_longest(self, replica_sets: ReplicaSetReader | None) -> None:
+        """Begin the long lists that every cluster serves, which need not wait for discovery."""
+        longest: tuple[type[Object], ...] = Pod, ReplicaSet, Node
+        reads = {kind: partial(self._read, kinds.BY_TYPE[kind]) for kind in longest}
+        if replica_sets is not None:
+            reads[ReplicaSet] = partial(replica_sets.read, reads[ReplicaSet])
+        self._started = {kind: in_background(read) for kind, read in reads.items()}
+
+    def read_all(self, wanted: Iterable[kinds.Kind]) -> ResultsByType:
+        """List these kinds in parallel."""
+        order = {plural: rank for rank, plural in enumerate(_LARGEST_FIRST)}
+        largest_first = sorted(wanted, key=lambda kind: order.get(kind.plural, len(order)))
+        started, self._started = self._started, {}
+        others = [kind for kind in largest_first if kind.type_or_deferred not in started]
+        results = in_parallel(self._read, others, self._lister.connections)
+        results += (future.result() for future in started.values())
+        return {result.kind.type_or_deferred: result for result in results}
+
+    def config_maps(self) -> list[ListResult]:
+        """Return the results for the `_CONFIG_MAPS` of the kinds that have been listed."""
+        return [self._config_maps[kind] for kind in _CONFIG_MAPS if kind in self._config_maps]
+
+    def _read(self, kind: kinds.Kind) -> ListResult:
+        result = self._lister.read(kind)
+        if result.objects and (name := _CONFIG_MAPS.get(kind.type_or_deferred)):
+            config_maps = self._lister.read(kinds.BY_TYPE[ConfigMap], name)
+            self._config_maps[kind.type_or_deferred] = config_maps
+        return result
 
 
 def read_cluster(  # noqa: PLR0913 - what a command needs of the cluster
@@ -84,6 +132,7 @@ def read_cluster(  # noqa: PLR0913 - what a command needs of the cluster
     listener: PodListener | None = None,
     follower: Follower | None = None,
     api_of: Callable[[Discovery], ServedApi] = lambda _: UNKNOWN_API,
+    replica_sets: ReplicaSetReader | None = None,
 ) -> Snapshot:
     """Read every object that affects scheduling, without applying kschedx's defaults.
 
@@ -96,9 +145,13 @@ def read_cluster(  # noqa: PLR0913 - what a command needs of the cluster
 
     `events` says for which pods to read Events. With None, only the Events on pods that could not
     be created are read. Operators' custom resources are read only if `with_operators` is set.
-    The lists that a `follower` has are not requested.
+    The lists that a `follower` has are not requested. With `replica_sets`, that kind is read on
+    demand.
     """
     lister = Lister(cluster, progress=progress, listener=listener, follower=follower)
+    lists = _Lists(lister)
+    if follower is None:  # a follower has to catch up before a list is taken from it
+        lists.start_longest(replica_sets)
     version, taken_at = lister.begin()
     skipped = _kinds_to_skip(lister, with_events=events is not None, with_operators=with_operators)
     wanted = (
@@ -106,15 +159,10 @@ def read_cluster(  # noqa: PLR0913 - what a command needs of the cluster
         for kind in kinds.ALL
         if not kind.only_names and kind.type_or_deferred not in _ON_DEMAND
     )
-    results = _read_all(lister, (kind for kind in wanted if kind not in skipped))
+    results = lists.read_all(kind for kind in wanted if kind not in skipped)
     results = _read_own_namespaces(lister, results, namespaces, default_namespace)
-    results |= _read_gang_kinds(lister, results)
-    config_maps = in_parallel(
-        partial(lister.read, kinds.BY_TYPE[ConfigMap]),
-        list(_config_map_names(results)),
-        lister.connections,
-    )
-    all_results = [*results.values(), *config_maps]
+    results |= _read_gang_kinds(lister, lists, results)
+    all_results = [*results.values(), *lists.config_maps()]
 
     # Even a command that needs no particular kind fails if not a single object was read.
     if not (essential or lister.only_namespaces or any(result.objects for result in all_results)):
@@ -133,6 +181,8 @@ def read_cluster(  # noqa: PLR0913 - what a command needs of the cluster
         coverage=coverage, version=version, taken_at=taken_at, original_documents=lister.originals
     )
     snapshot = _add_lists(snapshot, all_results)
+    if replica_sets is not None:
+        snapshot = replica_sets.completed(snapshot)
     if events is None:
         snapshot = with_creation_failures(snapshot, lister)
     else:
@@ -161,14 +211,6 @@ def _kinds_to_skip(lister: Lister, *, with_events: bool, with_operators: bool) -
     return skipped
 
 
-def _read_all(lister: Lister, wanted: Iterable[kinds.Kind]) -> ResultsByType:
-    """List these kinds in parallel, in the whole cluster."""
-    order = {plural: rank for rank, plural in enumerate(_LARGEST_FIRST)}
-    largest_first = sorted(wanted, key=lambda kind: order.get(kind.plural, len(order)))
-    results = in_parallel(lister.read, largest_first, lister.connections)
-    return {result.kind.type_or_deferred: result for result in results}
-
-
 def _read_own_namespaces(
     lister: Lister, cluster_wide: ResultsByType, namespaces: Sequence[str], default_namespace: str
 ) -> ResultsByType:
@@ -192,9 +234,9 @@ def _read_own_namespaces(
     return read_in_namespaces(lister, cluster_wide, kind, readable) if readable else cluster_wide
 
 
-def _read_gang_kinds(lister: Lister, results: ResultsByType) -> ResultsByType:
+def _read_gang_kinds(lister: Lister, lists: _Lists, results: ResultsByType) -> ResultsByType:
     """List the gang scheduling kinds that the pods in `results` need."""
-    gangs = _read_all(lister, _gang_kinds(lister, results))
+    gangs = lists.read_all(_gang_kinds(lister, results))
     if not lister.only_namespaces:
         return gangs
     from kschedx.input.live.own_namespaces import read_forbidden_kinds
@@ -213,16 +255,6 @@ def _gang_kinds(lister: Lister, results: ResultsByType) -> Iterator[kinds.Kind]:
         specs = (pod.spec for pod in pods if isinstance(pod, Pod) and not pod.spec.node_name)
         if not lister.is_absent(kind) and any(reference(spec) is not None for spec in specs):
             yield kind
-
-
-def _config_map_names(results: ResultsByType) -> Iterator[str]:
-    """Yield the names of the ConfigMaps to read: schedulers' settings and autoscaler status."""
-    if results[QUEUE].objects:
-        yield VOLCANO_CONFIG_MAP
-    if results[CLUSTER_QUEUE].objects:
-        yield KUEUE_CONFIG_MAP
-    if results[Node].objects:
-        yield STATUS_CONFIG_MAP
 
 
 def _forbidden_error(

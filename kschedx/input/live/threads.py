@@ -8,6 +8,7 @@ from collections import deque
 from collections.abc import Callable, Sequence
 from concurrent.futures import Future
 from contextlib import suppress
+from functools import partial
 from threading import Thread
 
 
@@ -23,10 +24,7 @@ def in_parallel[T, R](read: Callable[[T], R], items: Sequence[T], threads: int) 
         with suppress(IndexError):  # `popleft` raises it when the queue is empty
             while True:
                 item, future = queue.popleft()
-                try:
-                    future.set_result(read(item))
-                except BaseException as error:
-                    future.set_exception(error)
+                _settle(future, partial(read, item))
 
     workers = [Thread(target=work, daemon=True) for _ in items[:threads]]
     try:
@@ -38,3 +36,17 @@ def in_parallel[T, R](read: Callable[[T], R], items: Sequence[T], threads: int) 
     for worker in workers:
         worker.join()
     return results
+
+
+def in_background[R](read: Callable[[], R]) -> Future[R]:
+    """Begin to call `read` in a thread of its own."""
+    future: Future[R] = Future()
+    Thread(target=_settle, args=(future, read), daemon=True).start()
+    return future
+
+
+def _settle[R](future: Future[R], read: Callable[[], R]) -> None:
+    try:
+        future.set_result(read())
+    except BaseException as error:
+        future.set_exception(error)

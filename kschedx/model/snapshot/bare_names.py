@@ -47,9 +47,9 @@ def full_names(
     if matches_by_name(snapshot, snapshot.all(Pod).values(), name, namespace):
         return []
     for kinds in groups:
-        items = (item for kind in kinds for item in snapshot.all(kind).values())
-        ignores_namespace = Node in kinds and not prefix  # kubectl ignores -n for a node
-        matches = matches_by_name(snapshot, items, name, None if ignores_namespace else namespace)
+        scope = None if Node in kinds and not prefix else namespace  # kubectl ignores -n for a node
+        items = (item for kind in kinds for item in snapshot.within(kind, scope).values())
+        matches = matches_by_name(snapshot, items, name, scope)
         if matches:
             # A LeaderWorkerSet, for example, owns a StatefulSet of the same name. Prefer the owner.
             outermost = [item for item in matches if not _has_owner_of_same_name(item)]

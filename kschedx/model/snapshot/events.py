@@ -89,24 +89,28 @@ def workloads_lacking_pods(snapshot: Snapshot, namespace: str = "") -> list[Work
     Only direct owners of pods count, so a ReplicaSet is returned and not its Deployment. An empty
     `namespace` stands for all.
     """
-
-    def objects[T: Object](kind: type[T]) -> Iterable[T]:
-        return (
-            snapshot.in_namespace(kind, namespace) if namespace else snapshot.all(kind)
-        ).values()
-
     kinds = (kind for kind in WORKLOADS if not kind.uses_replica_sets)
-    items = [item for kind in kinds for item in objects(kind) if item.desired_pods]
-    active_pods = Counter(
-        (owner.kind, pod.namespace, owner.name)
-        for pod in objects(Pod)
-        if (owner := pod.metadata.controller) is not None and not (pod.terminal or pod.terminating)
-    )
+    items = [
+        item
+        for kind in kinds
+        for item in snapshot.within(kind, namespace).values()
+        if item.desired_pods
+    ]
+    active_pods = count_active_pods(snapshot.within(Pod, namespace).values())
     return [
         item
         for item in items
         if item.desired_pods > active_pods[item.kind, item.namespace, item.name]
     ]
+
+
+def count_active_pods(pods: Iterable[Pod]) -> Counter[tuple[str, str, str]]:
+    """Count the pods that have not ended by the kind, namespace and name of their controller."""
+    return Counter(
+        (owner.kind, pod.namespace, owner.name)
+        for pod in pods
+        if (owner := pod.metadata.controller) is not None and not (pod.terminal or pod.terminating)
+    )
 
 
 def with_relevant_events(snapshot: Snapshot) -> Snapshot:

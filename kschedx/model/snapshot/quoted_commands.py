@@ -23,6 +23,7 @@ from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.ecosystem.event_phrases import PHRASES, only_phrases
 from kschedx.model.snapshot.allow_list import Rewriter
 from kschedx.model.snapshot.kinds import WORKLOADS, is_waiting_bare_pod, kind_of
+from kschedx.model.snapshot.on_demand import OnDemand
 from kschedx.model.snapshot.snapshot import Snapshot, key_of, kind_of_owner
 from kschedx.model.snapshot.texts import TextCategory
 
@@ -77,25 +78,39 @@ def with_commands_hidden(snapshot: Snapshot, pasted: Collection[str] = ()) -> Sn
     pods = snapshot.all(Pod)
     kept_pods = [pods[key] for kind, key in originals if kind is Pod and key in pods]
     reporters: list[Object] = [*(pods.values() if pasted else kept_pods)]
-    for kind in WORKLOADS:
-        reporters += (item for item in snapshot.all(kind).values() if _reports_refusal(item))
+    workloads = {kind: snapshot.all(kind) for kind in WORKLOADS}
+    on_demand = {kind: items for kind, items in workloads.items() if isinstance(items, OnDemand)}
+    for kind, items in workloads.items():
+        if kind not in on_demand:
+            reporters += (item for item in items.values() if _reports_refusal(item))
     # The scheduler sees no command, and its messages must stay exact.
     events = snapshot.all(Event).values()
     reporters += (e for e in events if e.type == "Warning" and e.reason != "FailedScheduling")
 
     values_by_subject: dict[int, Collection[str]] = {}
-    changed = []
-    for item in reporters:
+
+    def hidden[T: Object](item: T) -> T:
         subject = _subject_of(item, snapshot)
         if id(subject) not in values_by_subject:
             values_by_subject[id(subject)] = _private_values(subject, snapshot, pasted)
-        if values := values_by_subject[id(subject)]:
-            rewritten = Rewriter({TextCategory.PHRASES: partial(_hide, values=values)})(item)
-            changed += [rewritten] if rewritten is not item else []
+        values = values_by_subject[id(subject)]
+        if not values:
+            return item
+        return Rewriter({TextCategory.PHRASES: partial(_hide, values=values)})(item)
+
+    snapshot.expect_controllers_of(
+        filter(None, (_subject_of(each, snapshot) for each in reporters))
+    )
+    changed = [new for item in reporters if (new := hidden(item)) is not item]
+    objects = dict(snapshot.objects)
+    for kind, items in on_demand.items():
+        objects[kind] = items.converted(
+            lambda item: hidden(item) if _reports_refusal(item) else item
+        )
     for pod in kept_pods:
         if _has_message(pod) and not is_waiting_bare_pod(pod):
             del originals[Pod, key_of(pod)]
-    return replace(snapshot.with_objects(changed), original_documents=originals)
+    return replace(snapshot, objects=objects, original_documents=originals).with_objects(changed)
 
 
 def _reports_refusal(workload: Workload) -> bool:

@@ -29,6 +29,7 @@ from kschedx.model.snapshot import kinds
 from kschedx.model.snapshot.coverage import ABSENT, Found, Gap, InputCoverage, Unknown
 from kschedx.model.snapshot.custom_resources import TYPES, CustomResource
 from kschedx.model.snapshot.definition_files import NO_DEFINITION_FILES, DefinitionFiles
+from kschedx.model.snapshot.on_demand import OnDemand, Part, read_so_far
 from kschedx.model.snapshot.served_api import UNKNOWN_API, ServedApi
 from kschedx.model.snapshot.server_review import ServerReview
 
@@ -69,7 +70,7 @@ def namespaces_by_kind(
 ) -> dict[str, frozenset[str]]:
     """Return the namespaces that have objects of each kind, by the name of the kind."""
     return {
-        kind.kind_name: frozenset(item.metadata.namespace for item in items.values())
+        kind.kind_name: frozenset(item.metadata.namespace for item in read_so_far(items).values())
         for kind, items in objects.items()
         if items
     }
@@ -82,6 +83,8 @@ def in_namespace[T: Object](
     # An Overlay is a few changes on top of a base mapping, whose grouping is cached.
     if isinstance(items, Overlay):
         return items.applied_to(in_namespace(kind, items.base, namespace), f"{namespace}/")
+    if isinstance(items, OnDemand):
+        return items.in_namespace(namespace)
     return _namespace_grouper(kind.kind_name)(items).get(namespace, {})
 
 
@@ -196,7 +199,7 @@ class Snapshot(Record):
     """A cluster at one moment. Immutable: every change returns a new snapshot."""
 
     objects: Mapping[type[Object], Mapping[str, Object]] = field(default_factory=dict)
-    """All objects by type, and then by key ("namespace/name" or "name")."""
+    """All objects by type, and then by key ("namespace/name" or "name"). See also `OnDemand`."""
     coverage: InputCoverage = InputCoverage()
     """What the input shows of the cluster, and why it does not show the rest."""
     find_rights: Callable[[str], Rights | None] | None = None
@@ -290,6 +293,10 @@ class Snapshot(Record):
     They serve for comparisons with manifests. They are never saved, because they may contain
     secrets.
     """
+    original_finders: Mapping[type[Object], Callable[[str], Original | None]] = field(
+        default_factory=dict
+    )
+    """For each kind that is read on demand, what returns the original of an object by its key."""
     untyped_objects: Mapping[tuple[str, str, str], Original] = field(default_factory=dict)
     """A dump's objects of kinds that kschedx has no type for, by kind, namespace and name.
 
@@ -360,6 +367,27 @@ class Snapshot(Record):
     def in_namespace[T: Object](self, kind: type[T], namespace: str) -> Mapping[str, T]:
         return in_namespace(kind, self.all(kind), namespace)
 
+    def within[T: Object](self, kind: type[T], namespace: str | None) -> Mapping[str, T]:
+        """Return a kind's objects in a namespace, or all of them if none is given."""
+        return self.in_namespace(kind, namespace) if namespace else self.all(kind)
+
+    def expect_controllers_of(self, items: Iterable[Object]) -> None:
+        """Read the controllers of these objects together, if their kind is read on demand."""
+        on_demand = {
+            kind.kind_name: objects
+            for kind, objects in self.objects.items()
+            if isinstance(objects, OnDemand)
+        }
+        owners = [
+            (item.namespace, item.metadata.controller) for item in (items if on_demand else ())
+        ]
+        for kind, objects in on_demand.items():
+            objects.expect(
+                Part(namespace, owner.name)
+                for namespace, owner in owners
+                if owner is not None and owner.kind == kind
+            )
+
     def unstored_objects[T: Object](self, kind: type[T]) -> dict[str, T]:
         """Return a kind's objects that no API server has stored, such as those of manifests."""
         items = {} if self.is_from_api_server else self.all(kind)
@@ -378,7 +406,11 @@ class Snapshot(Record):
 
     def original_as_read(self, item: Object) -> Original | None:
         """Return the object's original without decoding it, for a caller that needs only a part."""
-        return self.original_documents.get((type(item), key_of(item)))
+        kind, key = type(item), key_of(item)
+        original = self.original_documents.get((kind, key))
+        if original is None and kind in self.original_finders:
+            return self.original_finders[kind](key)
+        return original
 
     def untyped_object(self, kind: str, namespace: str, name: str) -> dict[str, Any] | None:
         """Return an object of a kind that kschedx has no type for; None if the input lacks it."""
@@ -412,7 +444,7 @@ class Snapshot(Record):
 
     def has_all_fields(self, item: Object) -> bool:
         """Return whether the object's original is known, and not only what scheduling reads."""
-        return (type(item), key_of(item)) in self.original_documents
+        return self.original_as_read(item) is not None
 
     def was_read(self, kind: type[Object], namespace: str | None = None) -> bool:
         """Return whether this kind was read, in this namespace if one is given.

@@ -59,6 +59,7 @@ class ClosestNode(Record):
         cluster = evidence.cluster
         pod = evidence.attempt.pod
         amounts: Counter[str] = Counter()
+        cluster.snapshot.expect_controllers_of(other.pod for other in cluster.nodes[node].pods)
         for other in cluster.nodes[node].pods:
             state = " (terminating)" if other.terminating else ""
             name = evidence.workload_of(other.pod)
@@ -105,6 +106,7 @@ def _describe_holders(node: str, resource: str, evidence: Evidence) -> str:
     cluster = evidence.cluster
     pod = evidence.attempt.pod
     workloads: dict[str, list[PodView]] = {}
+    cluster.snapshot.expect_controllers_of(other.pod for other in cluster.nodes[node].pods)
     for other in cluster.nodes[node].pods:
         if other.requests.get(resource, 0):
             workloads.setdefault(evidence.workload_of(other.pod), []).append(other)

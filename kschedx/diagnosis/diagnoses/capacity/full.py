@@ -422,6 +422,7 @@ def limit_range_filling_node(shortage: Shortage, evidence: Evidence) -> tuple[st
     if resource not in (CPU, MEMORY) or shortage.resources != (resource,):
         return None
     amount_by_limit_range = Counter[str]()
+    evidence.snapshot.expect_controllers_of(view.pod for view in node.pods)
     for pod in node.pods:
         where = "" if pod.namespace == evidence.pod.namespace else f" in namespace {pod.namespace}"
         for origin in request_origins(pod.pod, resource, evidence.snapshot):

@@ -59,6 +59,7 @@ class Examples:
         self.snapshot = snapshot
         self.of_workload = cache(self._find_own_example)
         self._workloads_in = cache(self._find_workloads)
+        self._newest_replica_sets = cache(self._find_newest_replica_sets)
         self._neighbour = cache(self._find_neighbour)
         self._with_same_switches = cache(self._find_with_same_switches)
         self._effects: dict[object, WebhookEffect] = {}
@@ -84,12 +85,13 @@ class Examples:
 
     def creator_for(self, workload: Owner) -> Workload | None:
         """Return what creates the workload's new pods: itself, or its newest ReplicaSet."""
-        return self._newest_replica_sets.get(workload) or stored_workload(workload, self.snapshot)
+        newest = self._newest_replica_sets(workload.namespace).get(workload)
+        return newest or stored_workload(workload, self.snapshot)
 
-    @cached_property
-    def _newest_replica_sets(self) -> Mapping[Owner | None, ReplicaSet]:
-        """The newest ReplicaSet of each owner, among those that are not scaled to zero."""
-        active = (item for item in self.snapshot.all(ReplicaSet).values() if item.replicas)
+    def _find_newest_replica_sets(self, namespace: str) -> Mapping[Owner | None, ReplicaSet]:
+        """Return the newest ReplicaSet of each owner, among those that are not scaled to zero."""
+        replica_sets = self.snapshot.in_namespace(ReplicaSet, namespace).values()
+        active = (item for item in replica_sets if item.replicas)
         oldest_first = sorted(active, key=lambda item: item.metadata.creation_timestamp or "")
         return {owner_of(item.metadata): item for item in oldest_first}
 

@@ -272,6 +272,7 @@ def pods_by_owner(snapshot: Snapshot) -> Mapping[Owner | None, Sequence[Pod]]:
     A pod can be listed more than once, such as under its ReplicaSet and under its Deployment.
     """
     by_owner = defaultdict[Owner | None, list[Pod]](list)
+    snapshot.expect_controllers_of(snapshot.all(Pod).values())
     has_labelled_owners = bool(workloads_with_name_label(snapshot))
     for owner, keys in keys_by_controller(snapshot.all(Pod)).items():
         pods = list(map(snapshot.all(Pod).__getitem__, keys))

@@ -16,6 +16,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable, Mapping
+from functools import partial
 from itertools import chain
 from operator import is_
 from typing import Any, Final
@@ -56,6 +57,7 @@ from kschedx.model.api.workloads.statefulset import RollingUpdateStatefulSet, St
 from kschedx.model.api.workloads.strategy import ROLLING_UPDATE
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.snapshot.kinds import ROLLED_OUT, WORKLOADS_BY_NAME
+from kschedx.model.snapshot.on_demand import OnDemand
 from kschedx.model.snapshot.snapshot import Snapshot
 
 _NAMESPACE_LABEL: Final = "kubernetes.io/metadata.name"
@@ -75,6 +77,9 @@ def with_defaults(snapshot: Snapshot, server: Release) -> Snapshot:
         # Pods that come straight from an API server have their defaults already.
         if rule is None or (kind is Pod and snapshot.is_from_api_server):
             continue
+        if isinstance(items, OnDemand):
+            objects[kind] = items.converted(partial(_with_own_defaults, server=server))
+            continue
         changed: dict[str, Object] = {}
         for key, item in items.items():
             with_default_values = rule(item, server)
@@ -88,6 +93,10 @@ def with_defaults(snapshot: Snapshot, server: Release) -> Snapshot:
         with_referenced_template(item, snapshot) for item in workloads if item.template_source
     ]
     return snapshot.with_objects(resolved) if resolved else snapshot
+
+
+def _with_own_defaults(item: Object, server: Release) -> Any:
+    return _RULES[type(item)](item, server)
 
 
 def with_referenced_template(item: Workload, snapshot: Snapshot) -> Workload:
