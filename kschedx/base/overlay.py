@@ -308,3 +308,28 @@ class Grouping[G: Hashable, V]:
                 for group in {*old_groups} ^ {*new_groups}:
                     toggled[group].add(key)
         return toggled
+
+
+class Findings[V, R]:
+    """What a function finds in the values of a mapping, such as the defaults that objects lack.
+
+    Like `Grouping`, it remembers the last mapping, and looks only at what differs in the next one.
+    """
+
+    def __init__(self, find: Callable[[V], R | None]) -> None:
+        self._find = find
+        self._last: tuple[Mapping[str, V], Mapping[str, R]] = {}, {}
+
+    def in_values_of(self, items: Mapping[str, V]) -> Mapping[str, R]:
+        """Return each result that is not None by the key of its value, in no particular order."""
+        previous_items, found = self._last
+        if keys := changed_keys_in_any_order(previous_items, items) if previous_items else items:
+            found = dict(found)  # Callers may still hold the previous result.
+            for key in keys:
+                result = self._find(items[key]) if key in items else None
+                if result is None:
+                    found.pop(key, None)
+                else:
+                    found[key] = result
+        self._last = items, found
+        return found

@@ -172,9 +172,8 @@ def count_siblings(pod: Pod, evidence: Evidence, replays: AllReplays) -> Sibling
     if owner.kind == BARE_POD or pod.key not in waiting or fits_a_node:
         return Siblings()
     pending_keys = []
-    for other in snapshot.all(Pod).values():
-        is_pending_nearby = other.namespace == pod.namespace and other.pending
-        if is_pending_nearby and top_workload(other, snapshot) == owner:
+    for other in snapshot.in_namespace(Pod, pod.namespace).values():
+        if other.pending and top_workload(other, snapshot) == owner:
             pending_keys.append(other.key)
     # The scheduler treats pods with the same equivalence key alike.
     equivalence_key = replay.scheduler.equivalence_key

@@ -24,12 +24,13 @@ from kschedx.model.ecosystem.schedulers import (
     KubeBased,
 )
 from kschedx.model.snapshot.snapshot import Snapshot
+from kschedx.model.snapshot.unusual_pods import pods_of_other_schedulers
 from kschedx.replay.autoscalers.autoscaler import AutoscalerSettings
 from kschedx.replay.autoscalers.factory import Autoscaling, autoscaling_of
 from kschedx.replay.engine.scheduler import Ability, Scheduler
 from kschedx.replay.schedulers.choice import SchedulerChoice
 from kschedx.replay.schedulers.factory import main_engine_of, make_schedulers, release_of
-from kschedx.replay.schedulers.kube.configuration import DEFAULT_SCHEDULER, KubeBasedName
+from kschedx.replay.schedulers.kube.configuration import KubeBasedName
 from kschedx.replay.simulate.effect import Effect
 from kschedx.rows.effects import loss_clause
 from kschedx.rows.row import Label, Row
@@ -208,9 +209,8 @@ def kube_based_scheduler_names(snapshot: Snapshot) -> Iterator[KubeBasedName]:
         for name, product in SCHEDULERS.items()
         if isinstance(product, KubeBased) and product.node_label in node_labels
     }
-    for pod in snapshot.all(Pod).values():
-        if pod.spec.scheduler_name != DEFAULT_SCHEDULER:
-            pods_by_scheduler.setdefault(pod.spec.scheduler_name, []).append(pod)
+    for pod in pods_of_other_schedulers(snapshot):
+        pods_by_scheduler.setdefault(pod.spec.scheduler_name, []).append(pod)
     for name, pods in sorted(pods_by_scheduler.items()):
         product = SCHEDULERS.get(name) or SCHEDULERS_BY_DOMAIN.get(name.rpartition("/")[0])
         if product is None and _writes_as_kube_scheduler(pods):

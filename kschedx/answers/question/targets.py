@@ -292,7 +292,7 @@ def _find_pod(snapshot: Snapshot, name: str, namespace: str | None, hint_kinds: 
 
     Besides pods, the hint of the error may suggest objects of `hint_kinds`.
     """
-    pods = list(snapshot.all(Pod).values())
+    pods = snapshot.within(Pod, namespace).values()
     if matches := matches_by_name(snapshot, pods, name, namespace):
         return _only_match(matches, "ambiguous-pod", "pods")
     require_namespace_read(snapshot, namespace)
@@ -302,7 +302,7 @@ def _find_pod(snapshot: Snapshot, name: str, namespace: str | None, hint_kinds: 
     hint = "kschedx why without a name lists the Pending pods"
     if snapshot.redacted:
         hint = f"the names are redacted; {hint}"
-    elif not pods:
+    elif not snapshot.all(Pod):
         hint = _empty_snapshot_hint("pods")
     namespace = namespace or snapshot.coverage.sole_namespace
     place = f" in namespace {namespace}" if namespace is not None else ""

@@ -72,7 +72,6 @@ def shell(
         )
     from kschedx.cli.shell.client import VARIABLE
     from kschedx.cli.shell.server import Server
-    from kschedx.cli.shell.warm_up import load_program
 
     sources = Sources(None, context, kubeconfig, request_timeout, kubectl)
     cluster = LiveCluster(sources)
@@ -80,7 +79,6 @@ def shell(
     # These needs include the lists of all commands.
     server = Server(cluster, Needs(RequiredInput.CHANGE, namespace, events=EventsToRead.ASKED))
     line = _describe(server.read(display), cluster, sources, is_followed=server.follows_pods)
-    load_program()
     if not display.quiet:
         ending = "" if command else " Type exit to end this shell."
         print(f"{printable(line)}{ending}", file=sys.stderr, flush=True)  # noqa: T201

@@ -21,6 +21,7 @@ from kschedx.cli import garbage_collection
 from kschedx.cli.arguments.options import Display
 from kschedx.cli.shell.command import Reader, run_command
 from kschedx.cli.shell.relay import Relay, as_background_process
+from kschedx.cli.shell.warm_up import index_cluster, load_program
 from kschedx.cli.sources.live_cluster import LiveCluster
 from kschedx.cli.sources.needs import Needs
 from kschedx.input.live.client import ClusterConnection, Identity, NoAnswerError
@@ -66,6 +67,7 @@ class Server:
         self._cluster = cluster
         self._needs = needs
         self._relay = Relay(cluster.access.connect, self._deliver)
+        load_program()  # after the fork, since the relay needs little of it
         self._follower = cluster.follower = Follower(lambda _: self._relay)
         self._commands: dict[Connection, _Command] = {}
         self._reader: Reader | None = None
@@ -93,6 +95,7 @@ class Server:
             )
         self._follower.catch_up()
         self._list_count = len(self._follower.numbers)
+        index_cluster(snapshot)
         return snapshot
 
     def start(self) -> str:

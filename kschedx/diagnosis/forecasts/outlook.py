@@ -20,9 +20,8 @@ from kschedx.model.api.quantity import PODS
 from kschedx.model.cluster.clock import Timing, format_rounded
 from kschedx.model.cluster.status.needs import Need, NeedKind
 from kschedx.model.cluster.status.surroundings import has_unknown_event
-from kschedx.model.cluster.views.cluster_view import ClusterView
 from kschedx.model.cluster.views.pod_view import PodView
-from kschedx.model.cluster.workloads.ownership import ends_by_itself, pods_of, rollable_owner
+from kschedx.model.cluster.workloads.ownership import pods_of, rollable_owner
 from kschedx.model.cluster.workloads.workload_progress import outdated_pod_keys
 from kschedx.replay.autoscalers.scale_up import Obstacle
 from kschedx.replay.engine.causes.room import InsufficientResource
@@ -225,7 +224,7 @@ def job_in_the_way(evidence: Evidence) -> str:
     if shortage is None:
         return ""
     for node in shortage.nodes:
-        job_pods = evidence.cluster.cached_for_pods(_pods_that_end, node)
+        job_pods = evidence.cluster.nodes[node].pods_that_end
         if job_pods and _frees_enough(job_pods, shortage.lacking_on(node)):
             largest = max(job_pods, key=lambda pod: pod.requests.get(shortage.resource, 0))
             return evidence.workload_of(largest.pod)
@@ -240,10 +239,6 @@ def _frees_enough(pods: list[PodView], lacking: Mapping[str, InsufficientResourc
         if sum(pod.requests.get(resource, 0) for pod in pods) < cause.missing_amount():
             return False
     return True
-
-
-def _pods_that_end(cluster: ClusterView, node: str) -> list[PodView]:
-    return [view for view in cluster.nodes[node].pods if ends_by_itself(view.pod)]
 
 
 def controller_need(evidence: Evidence, *objects: Object, certain: bool = False) -> Need:

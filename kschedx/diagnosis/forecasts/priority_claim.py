@@ -45,4 +45,4 @@ def outranks_running_pods(evidence: Evidence) -> bool:
 
 
 def _has_pod_below(cluster: ClusterView, priority: int) -> bool:
-    return any(view.priority < priority for node in cluster.nodes.values() for view in node.pods)
+    return any(node.lowest_priority < priority for node in cluster.nodes.values())

@@ -42,7 +42,7 @@ class _FollowedList:
         self.place = path, selector
         self.decoder = decoder
         self._objects = dict(listed.objects)
-        self._originals = dict(listed.originals)
+        self._originals = listed.originals
         self._page: Page | None = None
         """The list as a question has got it, which shares the two tables; None after a change."""
         self._has_new_keys = False
@@ -126,6 +126,7 @@ class Follower:
                 watch = WatchRequest(number, path, selector, page.meta.resource_version)
                 if self.feed.start(watch):
                     self._lists[number] = _FollowedList(path, selector, decoder, page)
+                    return self._lists[number].page()  # indexes know a list by its identity
         return page
 
     def apply(self, change: Change) -> None:

@@ -28,6 +28,7 @@ from __future__ import annotations
 
 import threading
 import time
+from collections import ChainMap
 from collections.abc import Callable, Mapping, Sequence
 from email.utils import parsedate_to_datetime
 from functools import partial
@@ -75,6 +76,7 @@ from kschedx.model.api.other_object import OtherObject
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.webhooks import ValidatingAdmissionPolicy, ValidatingAdmissionPolicyBinding
 from kschedx.model.snapshot.kinds import Kind
+from kschedx.model.snapshot.snapshot import Original
 
 if TYPE_CHECKING:
     from kschedx.input.live.follower import Follower
@@ -227,7 +229,7 @@ class Lister(RetryingReader):
         """Why each list has failed for a passing reason, by the name of its kind."""
         self.served: discovery.Discovery | None = None
         """The kinds that the server serves; None until `discover` has succeeded."""
-        self.originals: Originals = {}
+        self.originals = ChainMap[tuple[type[Object], str], Original]()
         """The listed objects with all their fields, for `Snapshot.original_documents`."""
 
     @property
@@ -407,7 +409,8 @@ class Lister(RetryingReader):
 
     def _keep(self, page: Page) -> Mapping[str, Object]:
         """Keep the originals of a list, and return its objects."""
-        self.originals.update(page.originals)
+        if page.originals:  # a copy would take long, if a follower has a large list
+            self.originals.maps.insert(0, page.originals)
         return page.objects
 
     def _read_list(self, path: str, kind: Kind, name: str) -> Mapping[str, Object]:

@@ -75,6 +75,7 @@ from kschedx.model.snapshot.kinds import BY_TYPE, POD_OWNERS, find_kind
 from kschedx.model.snapshot.on_demand import read_so_far
 from kschedx.model.snapshot.other_objects import without_unrelated_custom_objects
 from kschedx.model.snapshot.snapshot import Snapshot
+from kschedx.model.snapshot.unusual_pods import pending_pods
 
 _MAX_PARALLEL: Final = 8
 """Maximum number of requests at a time. It is lower than for other kinds, to spare etcd."""
@@ -220,7 +221,7 @@ def with_events_and_owners(snapshot: Snapshot, lister: Lister, scope: EventScope
     at_hand = {kind: read_so_far(items) for kind, items in snapshot.objects.items()}
     has_pods = snapshot.was_read(Pod)
     lacking_pods = workloads_lacking_pods(replace(snapshot, objects=at_hand)) if has_pods else []
-    troubled = [*(pod for pod in snapshot.all(Pod).values() if pod.pending), *lacking_pods]
+    troubled = [*pending_pods(snapshot), *lacking_pods]
     subjects = _find_subjects(snapshot, troubled, kind_word, namespace, name)
     names_custom_kind = any(custom_kinds_called(kind_word, lister))
     has_troubled_subject = not {*map(id, subjects)}.isdisjoint(map(id, troubled))

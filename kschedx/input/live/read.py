@@ -16,9 +16,10 @@ The settings in operators' resources are not read for `why` about a pod, or for 
 
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from concurrent.futures import Future
-from functools import partial
+from functools import cache, partial
 from typing import TYPE_CHECKING, Final
 
+from kschedx.base.caching import cached_for_last
 from kschedx.base.deferred import DeferredClass
 from kschedx.base.errors import RIGHTS_HINT, KschedxError
 from kschedx.base.record import replace
@@ -55,6 +56,7 @@ from kschedx.model.api.workloads.replicaset import ReplicaSet
 from kschedx.model.ecosystem.drift import DRIFT_RULES
 from kschedx.model.snapshot import kinds
 from kschedx.model.snapshot.coverage import InputCoverage, Omission
+from kschedx.model.snapshot.on_demand import read_so_far
 from kschedx.model.snapshot.quoted_commands import with_commands_hidden
 from kschedx.model.snapshot.served_api import UNKNOWN_API, ServedApi
 from kschedx.model.snapshot.snapshot import Snapshot
@@ -304,7 +306,11 @@ def _add_lists(snapshot: Snapshot, results: Sequence[ListResult]) -> Snapshot:
     coverage = replace(
         snapshot.coverage,
         complete=not snapshot.coverage.only_namespaces,
-        namespaces_read=None,
+        namespaces_read={
+            kind.kind_name: _namespace_finder(kind.kind_name)(read_so_far(items))
+            for kind, items in objects.items()
+            if items
+        },
         unreadable_kinds=unreadable_kinds,
     )
     lacks_pods = bool(coverage.only_namespaces) and Node.kind_name not in unreadable_kinds
@@ -314,6 +320,14 @@ def _add_lists(snapshot: Snapshot, results: Sequence[ListResult]) -> Snapshot:
         coverage=coverage.with_omission(Omission.SOME_PODS, applies=lacks_pods),
         notes=tuple(notes[reason] for reason in sorted(notes)),
         minor_notes=frozenset([notes[FORBIDDEN]] if is_in_last_line else ()),
+    )
+
+
+@cache
+def _namespace_finder(_kind: str) -> Callable[[Mapping[str, Object]], frozenset[str]]:
+    """Return what finds the namespaces of a kind's list, which a follower may give again."""
+    return cached_for_last(
+        lambda items: frozenset([it.metadata.namespace for it in items.values()])
     )
 
 

@@ -24,7 +24,7 @@ from kschedx.input.live.threads import in_parallel
 from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.workloads.replicaset import ReplicaSet
-from kschedx.model.snapshot.events import count_active_pods
+from kschedx.model.snapshot.events import active_pods_by_controller
 from kschedx.model.snapshot.kinds import BY_TYPE
 from kschedx.model.snapshot.on_demand import OnDemand, Part
 from kschedx.model.snapshot.snapshot import Original, Snapshot
@@ -97,9 +97,9 @@ class ReplicaSetReader:
     def _names_that_may_lack_pods(self, pods: Mapping[str, Pod]) -> Iterator[str]:
         """Yield a name unless both their status and the pods show its ReplicaSets to be full."""
         pod_counts = defaultdict[str, list[int]](list)
-        for (kind, _, name), count in count_active_pods(pods.values()).items():
+        for (kind, _, name), keys in active_pods_by_controller(pods).items():
             if kind == ReplicaSet.kind_name:
-                pod_counts[name].append(count)
+                pod_counts[name].append(len(keys))
         sizes = defaultdict[str, list[int]](list)
         for name, desired, current in self._rows:
             if desired:
@@ -124,7 +124,7 @@ class ReplicaSetReader:
             lists = in_parallel(self._read_part, parts, CONNECTIONS)
         except KschedxError as error:
             raise LateReadError(error) from None
-        self._originals = self._lister.originals | self._originals  # each stays as first read
+        self._originals = {**self._lister.originals, **self._originals}  # as first read
         return lists
 
     def _read_part(self, part: Part) -> Mapping[str, Object]:

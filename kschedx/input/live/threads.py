@@ -26,10 +26,12 @@ def in_parallel[T, R](read: Callable[[T], R], items: Sequence[T], threads: int) 
                 item, future = queue.popleft()
                 _settle(future, partial(read, item))
 
-    workers = [Thread(target=work, daemon=True) for _ in items[:threads]]
+    workers: list[Thread] = []
     try:
-        for worker in workers:
-            worker.start()
+        # The first threads may do all the work, as with a follower's lists.
+        while queue and len(workers) < min(threads, len(items)):
+            workers.append(Thread(target=work, daemon=True))
+            workers[-1].start()
         results = [future.result() for future in futures]
     finally:
         queue.clear()  # after an error or Ctrl-C, start no further request

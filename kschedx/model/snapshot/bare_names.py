@@ -44,7 +44,7 @@ def full_names(
     if prefix and (find_kind(prefix) or namespace not in (None, prefix)):
         return []
     namespace = prefix or namespace
-    if matches_by_name(snapshot, snapshot.all(Pod).values(), name, namespace):
+    if matches_by_name(snapshot, snapshot.within(Pod, namespace).values(), name, namespace):
         return []
     for kinds in groups:
         scope = None if Node in kinds and not prefix else namespace  # kubectl ignores -n for a node

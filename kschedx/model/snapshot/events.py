@@ -13,11 +13,11 @@
 The *subject* of an Event is the object that it is about, its `involvedObject`.
 """
 
-from collections import Counter
-from collections.abc import Container, Iterable, Iterator, Mapping
-from functools import lru_cache
+from collections.abc import Collection, Container, Iterable, Iterator, Mapping
+from functools import cache, lru_cache
 from typing import Any, Final
 
+from kschedx.base.overlay import Findings, Grouping
 from kschedx.base.record import replace
 from kschedx.model.api.cluster_autoscaler import STATUS_CONFIG_MAP
 from kschedx.model.api.core import ConfigMap
@@ -63,6 +63,9 @@ _SUBJECT_KINDS: Final[tuple[type[Object], ...]] = (
 )
 """The kinds among which the subject of an Event is looked up."""
 
+_Controller = tuple[str, str, str]
+"""The kind, namespace and name of a controller."""
+
 
 def event_subjects(pods: Iterable[Pod], snapshot: Snapshot) -> Iterator[Object]:
     """Yield the objects whose Events can explain why a pod is Pending.
@@ -90,26 +93,44 @@ def workloads_lacking_pods(snapshot: Snapshot, namespace: str = "") -> list[Work
     `namespace` stands for all.
     """
     kinds = (kind for kind in WORKLOADS if not kind.uses_replica_sets)
-    items = [
-        item
-        for kind in kinds
-        for item in snapshot.within(kind, namespace).values()
-        if item.desired_pods
-    ]
-    active_pods = count_active_pods(snapshot.within(Pod, namespace).values())
-    return [
-        item
-        for item in items
-        if item.desired_pods > active_pods[item.kind, item.namespace, item.name]
-    ]
+    active_pods = active_pods_by_controller(snapshot.within(Pod, namespace), namespace)
+    lacking: list[Workload] = []
+    for kind in kinds:
+        items = snapshot.within(kind, namespace)
+        desired = _desired_pods(kind.kind_name, is_all=not namespace).in_values_of(items)
+        keys = {
+            key for key, (owner, pods) in desired.items() if pods > len(active_pods.get(owner, ()))
+        }
+        lacking += map(items.__getitem__, filter(keys.__contains__, items if keys else ()))
+    return lacking
 
 
-def count_active_pods(pods: Iterable[Pod]) -> Counter[tuple[str, str, str]]:
-    """Count the pods that have not ended by the kind, namespace and name of their controller."""
-    return Counter(
-        (owner.kind, pod.namespace, owner.name)
-        for pod in pods
-        if (owner := pod.metadata.controller) is not None and not (pod.terminal or pod.terminating)
+def active_pods_by_controller(
+    pods: Mapping[str, Pod], namespace: str = ""
+) -> Mapping[_Controller, Collection[str]]:
+    """Return the keys of those pods of a namespace, or of all, that have not ended."""
+    return _active_pods(is_all=not namespace).keys_by_group(pods)
+
+
+# The indexes of the whole cluster are kept apart, so that the next question finds them.
+@cache
+def _active_pods(*, is_all: bool) -> Grouping[_Controller, Pod]:
+    def controllers_of(pod: Pod) -> Collection[_Controller]:
+        owner = pod.metadata.controller
+        has_ended = pod.terminal or pod.terminating
+        return () if owner is None or has_ended else ((owner.kind, pod.namespace, owner.name),)
+
+    return Grouping(controllers_of)
+
+
+@cache
+def _desired_pods(_kind: str, *, is_all: bool) -> Findings[Workload, tuple[_Controller, int]]:
+    return Findings(
+        lambda item: (
+            ((item.kind, item.namespace, item.name), item.desired_pods)
+            if item.desired_pods
+            else None
+        )
     )
 
 

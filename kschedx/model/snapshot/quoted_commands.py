@@ -15,6 +15,7 @@ from kschedx.base.addresses import HIDDEN
 from kschedx.base.credentials import programs_quoted_in
 from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.nested_values import items_at, value_at
+from kschedx.base.overlay import Findings
 from kschedx.base.record import replace
 from kschedx.model.api.event import Event
 from kschedx.model.api.meta import Object
@@ -74,7 +75,7 @@ def with_commands_hidden(snapshot: Snapshot, pasted: Collection[str] = ()) -> Sn
     `pasted` has the commands, arguments and variables in the output of `kubectl describe`. The
     originals that were kept only for this purpose are dropped.
     """
-    originals = dict(snapshot.original_documents)
+    originals = snapshot.original_documents
     pods = snapshot.all(Pod)
     kept_pods = [pods[key] for kind, key in originals if kind is Pod and key in pods]
     reporters: list[Object] = [*(pods.values() if pasted else kept_pods)]
@@ -82,7 +83,7 @@ def with_commands_hidden(snapshot: Snapshot, pasted: Collection[str] = ()) -> Sn
     on_demand = {kind: items for kind, items in workloads.items() if isinstance(items, OnDemand)}
     for kind, items in workloads.items():
         if kind not in on_demand:
-            reporters += (item for item in items.values() if _reports_refusal(item))
+            reporters += _refused_workloads(kind.kind_name).in_values_of(items).values()
     # The scheduler sees no command, and its messages must stay exact.
     events = snapshot.all(Event).values()
     reporters += (e for e in events if e.type == "Warning" and e.reason != "FailedScheduling")
@@ -107,10 +108,16 @@ def with_commands_hidden(snapshot: Snapshot, pasted: Collection[str] = ()) -> Sn
         objects[kind] = items.converted(
             lambda item: hidden(item) if _reports_refusal(item) else item
         )
-    for pod in kept_pods:
-        if _has_message(pod) and not is_waiting_bare_pod(pod):
+    if unneeded := [pod for pod in kept_pods if _has_message(pod) and not is_waiting_bare_pod(pod)]:
+        originals = dict(originals)
+        for pod in unneeded:
             del originals[Pod, key_of(pod)]
     return replace(snapshot, objects=objects, original_documents=originals).with_objects(changed)
+
+
+@cache
+def _refused_workloads(_kind: str) -> Findings[Workload, Workload]:
+    return Findings(lambda workload: workload if _reports_refusal(workload) else None)
 
 
 def _reports_refusal(workload: Workload) -> bool:

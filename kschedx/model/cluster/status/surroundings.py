@@ -19,7 +19,7 @@ from kschedx.model.api.event import Event
 from kschedx.model.api.meta import Object
 from kschedx.model.api.node import Node
 from kschedx.model.api.other_object import OtherObject
-from kschedx.model.api.pod import SUCCEEDED, Pod
+from kschedx.model.api.pod import Pod
 from kschedx.model.api.storage import PersistentVolumeClaim, StorageClass, VolumeAttachment
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.admission.reported_refusals import refusal_in
@@ -58,6 +58,7 @@ from kschedx.model.ecosystem.kubelet import SANDBOX_EVENTS, VOLUME_EVENTS
 from kschedx.model.snapshot.events import FAILED_CREATE
 from kschedx.model.snapshot.other_objects import conditions_of
 from kschedx.model.snapshot.snapshot import Snapshot, key_of
+from kschedx.model.snapshot.unusual_pods import unready_pods
 
 _ROUTINE_REASONS: Final = EVENT_WORDS | {"Created", "Started", "AddedInterface", "Preempted"}
 """The reasons of the Normal events that any pod may have, or that the answer covers elsewhere."""
@@ -484,8 +485,7 @@ class Surroundings(Record, dict=True):
         """Return one pod that is not Ready for each workload that the answer does not name."""
         snapshot = self.cluster.snapshot
         subject = self.items[0]
-        pods = snapshot.all(Pod).values()
-        unready = [pod for pod in pods if not (pod.ready or pod.status.phase == SUCCEEDED)]
+        unready = unready_pods(snapshot)
         # Prefer a pod on the nodes in question.
         unready.sort(key=lambda pod: (pod.spec.node_name not in self.nodes, pod.key))
         # On a node that is down, no pod is Ready, so its pods say nothing new.

@@ -20,7 +20,7 @@ from kschedx.model.cluster.scheduling.accounting import Amounts
 from kschedx.model.cluster.scheduling.affinity import AffinityTerms
 from kschedx.model.cluster.scheduling.host_ports import HostPort
 from kschedx.model.cluster.views.pod_view import PodView
-from kschedx.model.cluster.workloads.ownership import is_one_per_node
+from kschedx.model.cluster.workloads.ownership import ends_by_itself, is_one_per_node
 
 
 class NodeView:
@@ -85,6 +85,11 @@ class NodeView:
     @cached_property
     def daemon_pods(self) -> tuple[PodView, ...]:
         return tuple([pod for pod in self.pods if is_one_per_node(pod.pod)])
+
+    @cached_property
+    def pods_that_end(self) -> list[PodView]:
+        """The pods that end by themselves, such as those of Jobs."""
+        return [pod for pod in self.pods if ends_by_itself(pod.pod)]
 
     @cached_property
     def nonzero_requested(self) -> tuple[int, int]:

@@ -21,6 +21,8 @@ from itertools import chain
 from operator import is_
 from typing import Any, Final
 
+from kschedx.base.caching import cached_for_last, cached_for_recent
+from kschedx.base.overlay import Findings
 from kschedx.base.record import replace
 from kschedx.model.api.core import Namespace
 from kschedx.model.api.meta import Object, Struct
@@ -80,19 +82,33 @@ def with_defaults(snapshot: Snapshot, server: Release) -> Snapshot:
         if isinstance(items, OnDemand):
             objects[kind] = items.converted(partial(_with_own_defaults, server=server))
             continue
-        changed: dict[str, Object] = {}
-        for key, item in items.items():
-            with_default_values = rule(item, server)
-            if with_default_values is not item:
-                changed[key] = with_default_values
-        if changed:
-            objects[kind] = {**items, **changed}
+        objects[kind] = _defaulter((kind, server))(items)
     snapshot = replace(snapshot, objects=objects)
     workloads = (item for kind in ROLLED_OUT for item in snapshot.all(kind).values())
     resolved = [
         with_referenced_template(item, snapshot) for item in workloads if item.template_source
     ]
     return snapshot.with_objects(resolved) if resolved else snapshot
+
+
+def _new_defaulter(
+    key: tuple[type[Object], Release],
+) -> Callable[[Mapping[str, Object]], Mapping[str, Object]]:
+    """Return what applies the defaults to a kind's objects. A followed cluster asks again."""
+    kind, server = key
+    rule = _RULES[kind]
+    changes = Findings[Object, Object](
+        lambda item: None if (new := rule(item, server)) is item else new
+    )
+
+    def apply(items: Mapping[str, Object]) -> Mapping[str, Object]:
+        changed = changes.in_values_of(items)
+        return {**items, **changed} if changed else items
+
+    return cached_for_last(apply)
+
+
+_defaulter: Final = cached_for_recent(_new_defaulter, 32)
 
 
 def _with_own_defaults(item: Object, server: Release) -> Any:

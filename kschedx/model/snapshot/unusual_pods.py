@@ -1,0 +1,28 @@
+"""The few pods of a cluster that are Pending, are not Ready, or have another scheduler.
+
+Most answers ask for them. Each function returns them in the snapshot's order, and looks only at the
+pods that differ from its last call, which under `kschedx shell` is that of an earlier question.
+"""
+
+from collections.abc import Callable
+
+from kschedx.base.overlay import Findings
+from kschedx.model.api.pod import SUCCEEDED, Pod
+from kschedx.model.ecosystem.schedulers import DEFAULT_NAME
+from kschedx.model.snapshot.snapshot import Snapshot
+
+
+def _selection(test: Callable[[Pod], bool]) -> Callable[[Snapshot], list[Pod]]:
+    findings = Findings[Pod, Pod](lambda pod: pod if test(pod) else None)
+
+    def select(snapshot: Snapshot) -> list[Pod]:
+        pods = snapshot.all(Pod)
+        found = findings.in_values_of(pods)
+        return [found[key] for key in filter(found.__contains__, pods if found else ())]
+
+    return select
+
+
+pending_pods = _selection(lambda pod: pod.pending)
+unready_pods = _selection(lambda pod: not (pod.ready or pod.status.phase == SUCCEEDED))
+pods_of_other_schedulers = _selection(lambda pod: pod.spec.scheduler_name != DEFAULT_NAME)
