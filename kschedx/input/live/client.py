@@ -77,7 +77,8 @@ class HttpResponse(Record):
 class Identity(Record):
     """Who sends requests to which server. It has secrets: never print it."""
 
-    server: ClusterEntry
+    server: tuple[ClusterEntry, SplitResult | None]
+    """The server and the proxy, which decides what the server's name stands for."""
     certificate: bytes
     headers: tuple[tuple[str, str], ...]
 
@@ -104,26 +105,29 @@ class EventStream:
         self.status = response.status
         self._response = response
         self._error_for = error_for
+        self._unread = b""
+        """What has been taken from the connection, and has not yet been handled as a line."""
 
     def __iter__(self) -> Iterator[bytes]:
-        rest = b""
         try:
             # Iterating over the response itself would hold lines back until a block is full.
             while piece := self._response.read1(_PIECE_BYTES):
-                *lines, rest = (rest + piece).split(b"\n")
+                self._unread += piece
+                *lines, rest = self._unread.split(b"\n")
                 yield from lines
+                self._unread = rest
                 if len(rest) > _MAX_LINE_BYTES:
                     break
         except Exception as error:  # Hide any error: its text may contain the request.
             raise self._error_for(error) from None
-        if rest:
-            yield rest
+        if self._unread:
+            yield self._unread
 
     @property
     def has_unread_bytes(self) -> bool:
         """Whether bytes or the end of the connection have arrived. Any thread may ask."""
         try:
-            return bool(select([self._response], [], [], 0)[0])
+            return bool(select([self._response], [], [], 0)[0] or self._unread)
         except OSError, ValueError, AttributeError:  # the reading thread has just closed it
             return True
 
@@ -153,7 +157,7 @@ class ClusterConnection:
                 "kubeconfig-unusable", f"{self.display_name}: the server's address is not valid"
             )
         self._address = address
-        proxy = _proxy(target, address)
+        proxy = self._proxy = _proxy(target, address)
         # Phrases for error messages.
         self._server_phrase = (
             f"{self.display_name}: the API server at {_without_user(self._address)}"
@@ -172,8 +176,8 @@ class ClusterConnection:
 
     def identity(self) -> Identity:
         """Return the server and the credentials. Raises KschedxError if there are none."""
-        login = self._login
-        return Identity(self._target.cluster_entry, login.certificate(), tuple(login.headers()))
+        server = self._target.cluster_entry, self._proxy
+        return Identity(server, self._login.certificate(), tuple(self._login.headers()))
 
     def take_over(self, other: ClusterConnection) -> None:
         """Use the open connections of `other`, which saves their handshakes.
@@ -210,6 +214,8 @@ class ClusterConnection:
         headers = self._headers("application/json")
         headers.discard("Accept-Encoding")  # a proxy that compresses would hold events back
         response = self._send_get(self._target.cluster_entry.url + path, headers, seconds)
+        if response.status == HTTPStatus.UNAUTHORIZED:
+            self._login.invalidate()
         return EventStream(response, self._no_answer_error)
 
     def dry_run(

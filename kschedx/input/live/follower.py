@@ -55,7 +55,10 @@ class _FollowedList:
         return self._page
 
     def apply(self, change: Change) -> None:
+        """Raises DecodeError if the change has no object of this list's kind."""
         changed = self.decoder.one(change.document)
+        if not changed.objects:
+            raise msgspec.ValidationError("the event has no usable object")
         if self._page is not None:
             self._objects = self._objects.copy()
             self._originals = self._originals.copy()
@@ -117,7 +120,8 @@ class Follower:
         """Return a list from memory. If it is not there, call `request`, and follow its result."""
         with self._lock:
             for followed in self._lists.values():
-                if followed.place == (path, selector):
+                # A custom kind may be listed both with its own type and as `OtherObject`.
+                if followed.place == (path, selector) and followed.decoder.kind == decoder.kind:
                     return followed.page()
         page = request()
         if page.meta.resource_version and not page.meta.continue_:

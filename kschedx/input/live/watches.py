@@ -24,7 +24,7 @@ from collections.abc import Callable, Collection
 from contextlib import closing
 from http import HTTPStatus
 from threading import Thread
-from typing import Final, NamedTuple
+from typing import Final, Literal, NamedTuple
 from urllib.parse import urlencode
 
 import msgspec
@@ -49,6 +49,8 @@ _REPLAY_SECONDS: Final = 0.02
 """The time after a response's headers in which the events since the last request begin to come."""
 _RETRY_SECONDS: Final = 600.0
 """How long a refused watch is not requested again. That would only fill the audit log."""
+_UNANSWERED_SECONDS: Final = 60.0
+"""The same for one that got no response, as behind a proxy that buffers. It delays a question."""
 _REFUSALS: Final = (HTTPStatus.FORBIDDEN, HTTPStatus.METHOD_NOT_ALLOWED)
 
 
@@ -70,7 +72,7 @@ class Change(NamedTuple):
 
 
 class _Event(msgspec.Struct, frozen=True):
-    type: str
+    type: Literal["ADDED", "MODIFIED", "DELETED", "BOOKMARK", "ERROR"]
     object: msgspec.Raw
 
 
@@ -104,6 +106,7 @@ class _Watch:
         self.request = request
         self.end: _End | None = None
         """Why the watch is over; None while it runs."""
+        self.has_got_response = False
         self._cluster = cluster
         self._deliver = deliver
         self._resource_version = request.resource_version
@@ -149,10 +152,13 @@ class _Watch:
         began = time.time(), time.monotonic()
         try:
             stream = self._cluster.watch(self._url(seconds), seconds + _LATE_SECONDS)
+            self.has_got_response = True
             with closing(stream):
                 if stream.status != HTTPStatus.OK:
                     return _End.REFUSED if stream.status in _REFUSALS else _End.LOST
                 self._stream = stream
+                if self.end is not None:  # `stop` has found no stream to interrupt
+                    return _End.LOST
                 if seconds == WATCH_SECONDS:
                     self._quiet_from = time.monotonic() + _REPLAY_SECONDS
                 if not all(self.end is None and self._take(line) for line in stream):
@@ -206,13 +212,12 @@ class Watches:
         self._deliver = deliver
         self._cluster: ClusterConnection | None = None
         self._watches: dict[int, _Watch] = {}
-        self._refused_at: dict[tuple[str, str], float] = {}
-        """When the watch of a list was refused, by its path and selector."""
+        self._retry_at: dict[tuple[str, str], float] = {}
+        """From when on a failed watch may be requested again, by its path and selector."""
 
     def start(self, request: WatchRequest) -> bool:
         """Begin to watch a list. Return False if that is known to fail."""
-        refused_at = self._refused_at.get((request.path, request.selector), -math.inf)
-        if time.monotonic() - refused_at < _RETRY_SECONDS:
+        if time.monotonic() < self._retry_at.get((request.path, request.selector), -math.inf):
             return False
         try:
             self._cluster = self._cluster or self._connect()
@@ -235,13 +240,14 @@ class Watches:
             ]
         for number, watch in list(self._watches.items()):
             if number in stopped or watch in busy or watch.is_lost:
-                self._remove(watch)
+                self._remove(watch, is_unanswered=watch in busy and not watch.has_got_response)
         return list(self._watches)
 
-    def _remove(self, watch: _Watch) -> None:
+    def _remove(self, watch: _Watch, *, is_unanswered: bool) -> None:
         request = watch.request
-        if watch.end is _End.REFUSED:
-            self._refused_at[request.path, request.selector] = time.monotonic()
+        if watch.end is _End.REFUSED or is_unanswered:
+            seconds = _UNANSWERED_SECONDS if is_unanswered else _RETRY_SECONDS
+            self._retry_at[request.path, request.selector] = time.monotonic() + seconds
         watch.stop()
         del self._watches[request.number]
         # The kubeconfig may have newer credentials, which only a new connection gets.

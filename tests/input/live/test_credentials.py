@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import shutil
+import threading
 import time
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
 
@@ -11,6 +13,7 @@ import pytest
 
 from kschedx.base.errors import KschedxError
 from kschedx.cli.arguments.kubectl_options import KubectlOptions, overrides_of
+from kschedx.input.live import credentials
 from kschedx.input.live.credentials import Login
 from kschedx.input.live.kubeconfig import (
     AuthProvider,
@@ -20,6 +23,7 @@ from kschedx.input.live.kubeconfig import (
     ResolvedContext,
     User,
 )
+from kschedx.input.live.plugin import PluginError
 from tests.input.live.plugins import API, answer
 
 
@@ -190,3 +194,40 @@ def test_option_for_kuberc_beats_the_variable(
     assert Login(target).credentials().authorization == "Bearer t"
     with pytest.raises(KschedxError, match="the credentials plugin sh is not allowed by"):
         Login(overrides_of(KubectlOptions(kuberc=str(kuberc))).apply_to(target)).credentials()
+
+
+def test_waiting_requests_share_one_failing_run_of_a_plugin(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    requests = 4
+    arrivals = threading.Semaphore(0)
+    runs = []
+
+    class CountingLock:
+        lock = threading.Lock()
+
+        def __enter__(self) -> None:
+            arrivals.release()
+            self.lock.acquire()
+
+        def __exit__(self, *error: object) -> None:
+            self.lock.release()
+
+    def fail(*arguments: object) -> None:
+        if not runs:
+            assert all(arrivals.acquire(timeout=30) for _ in range(requests))
+        runs.append(arguments)
+        raise PluginError("failed with exit code 1")
+
+    monkeypatch.setattr(credentials, "run_plugin", fail)
+    user = login(User(exec=ExecConfig(command="login", api_version=API)))
+    monkeypatch.setattr(user, "_lock", CountingLock())
+
+    with ThreadPoolExecutor(requests) as pool:
+        results = [pool.submit(user.credentials) for _ in range(requests)]
+
+    assert [result.exception().code for result in results] == ["no-credentials"] * requests
+    assert len(runs) == 1
+    with pytest.raises(KschedxError):  # a later request tries again
+        user.credentials()
+    assert len(runs) == 2

@@ -50,10 +50,13 @@ Reply = Callable[[Handler], None]
 
 @contextmanager
 def tls_server(
-    reply: Reply, certificate: Path = CERTIFICATE, key: Path | None = None
+    reply: Reply,
+    certificate: Path = CERTIFICATE,
+    key: Path | None = None,
+    handler: type[Handler] = Handler,
 ) -> Iterator[tuple[str, list[Handler]]]:
     """Its address and the requests so far, while the `with` block runs."""
-    server = _Quiet(("127.0.0.1", 0), Handler)
+    server = _Quiet(("127.0.0.1", 0), handler)
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     context.load_cert_chain(certificate, key)
     server.socket = context.wrap_socket(server.socket, server_side=True)
