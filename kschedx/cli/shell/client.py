@@ -28,6 +28,7 @@ _LONG_RUNNING = frozenset(("shell", "watch", "mcp"))
 """The commands that follow the cluster themselves."""
 _OWN_FILES = ("/dev/fd/", "/dev/tty", "/proc/self/")
 """The paths that mean something else in another process, such as that of `<(...)`."""
+_FILE_VARIABLES = ("KUBECONFIG", "KUBERC")
 _FORWARDED = ("SIGINT", "SIGTERM", "SIGHUP", "SIGQUIT")
 
 
@@ -35,7 +36,8 @@ def hand_over() -> None:
     """Let the server run this process's command, and exit as it does. Return if it does not."""
     words = sys.argv[1:]
     streams = (sys.stdin, sys.stdout, sys.stderr)
-    names_own_file = any(path in word for word in words for path in _OWN_FILES)
+    files = (*words, *(os.environ.get(name, "") for name in _FILE_VARIABLES))
+    names_own_file = any(path in file for file in files for path in _OWN_FILES)
     if names_own_file or not all(streams) or _LONG_RUNNING.intersection(words):
         return
     mask = os.umask(0)
@@ -45,7 +47,10 @@ def hand_over() -> None:
         # Under sudo, the server would be that of another user.
         if not hasattr(os, "fork") or os.stat(path).st_uid != os.geteuid():  # noqa: PTH116
             return
-        formats = [(each.encoding, each.errors, each.line_buffering) for each in streams]
+        formats = [
+            (stream.encoding, stream.errors, stream.line_buffering or stream.write_through)
+            for stream in streams
+        ]
         request = (sys.argv, dict(os.environ), os.getcwd(), mask, formats)  # noqa: PTH109
         with socket.socket(socket.AF_UNIX) as server, server.makefile("rb") as replies:
             server.settimeout(_GREETING_SECONDS)
@@ -56,6 +61,7 @@ def hand_over() -> None:
             server.settimeout(None)
             socket.send_fds(server, [b"."], [0, 1, 2])
             server.sendall(marshal.dumps(request))
+            marshal.load(replies)  # a command that cannot begin has done nothing, and runs here
             forwarded = _forward_signals(pid)
             with suppress(OSError, EOFError):
                 os._exit(marshal.load(replies))
@@ -84,7 +90,10 @@ def _forward_signals(group: int) -> list[int]:
 
     def suspend(_number: int, _frame: object) -> None:
         send(signal.SIGSTOP)
-        signal.raise_signal(signal.SIGSTOP)
+        # Unlike SIGSTOP, this signal is ignored if no shell is there to continue the process.
+        signal.signal(signal.SIGTSTP, signal.SIG_DFL)
+        signal.raise_signal(signal.SIGTSTP)
+        signal.signal(signal.SIGTSTP, suspend)
         send(signal.SIGCONT)
 
     for name, handler in (*((name, forward) for name in _FORWARDED), ("SIGTSTP", suspend)):

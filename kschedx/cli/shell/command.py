@@ -14,7 +14,7 @@ import tempfile
 import time
 from collections.abc import Collection
 from contextlib import suppress
-from multiprocessing.connection import Connection
+from multiprocessing.connection import Connection, wait
 from typing import Final, NamedTuple
 
 from kschedx.cli import garbage_collection
@@ -129,7 +129,18 @@ def _become_caller(client: socket.socket) -> None:
     time.tzset()
     tempfile.tempdir = None
     restart_clock()
-    # If the client is killed, its socket closes. That interrupts the command as Ctrl-C does.
-    signal.signal(signal.SIGIO, signal.default_int_handler)
+    _end_with(client)
+    client.sendall(marshal.dumps(None))  # this fails if the client has been killed already
+
+
+def _end_with(client: socket.socket) -> None:
+    """Interrupt the command as Ctrl-C does if the client is killed, which closes its socket."""
+
+    def look(_number: int, _frame: object) -> None:
+        # The signal may also stand for room to write. The client sends nothing after its request.
+        if wait([client], 0):
+            raise KeyboardInterrupt
+
+    signal.signal(signal.SIGIO, look)
     fcntl.fcntl(client, fcntl.F_SETOWN, os.getpid())
     fcntl.fcntl(client, fcntl.F_SETFL, os.O_ASYNC)

@@ -100,16 +100,13 @@ class Server:
 
     def start(self) -> str:
         """Fork the server, which runs until this process ends. Return the path of its socket."""
-        # Only this user can open the folder. Nothing but the socket is written to it.
-        folder = tempfile.mkdtemp(prefix="kschedx-", dir=os.environ.get("XDG_RUNTIME_DIR") or None)
-        path = str(Path(folder, "socket"))
         shell_pid = os.getpid()
         with socket.socket(socket.AF_UNIX) as listener:
+            folder = _bind_in_private_folder(listener)
             try:
-                listener.bind(path)
                 listener.listen()
                 if os.fork():
-                    return path
+                    return str(listener.getsockname())
             except BaseException:
                 shutil.rmtree(folder)
                 raise
@@ -119,9 +116,10 @@ class Server:
                     self._serve(listener)
                 finally:
                     signal.signal(signal.SIGALRM, signal.SIG_IGN)
-                    shutil.rmtree(folder)
+                    shutil.rmtree(folder, ignore_errors=True)
                     for command in self._commands.values():
-                        os.killpg(command.pid, signal.SIGCONT)  # one that Ctrl-Z has stopped
+                        with suppress(OSError):  # it has just ended
+                            os.killpg(command.pid, signal.SIGCONT)  # one that Ctrl-Z has stopped
 
     def _serve(self, listener: socket.socket) -> None:
         garbage_collection.keep_for_forks()
@@ -209,6 +207,25 @@ class Server:
             self._idle[0].close()
         self._idle = None
         self._opened_at = -math.inf
+
+
+def _bind_in_private_folder(listener: socket.socket) -> str:
+    """Bind a socket in a new folder that only this user can open, and return that folder."""
+
+    def bind_below(parent: str) -> str:
+        folder = tempfile.mkdtemp(prefix="kschedx-", dir=parent)
+        try:
+            listener.bind(str(Path(folder, "socket")))
+        except BaseException:
+            shutil.rmtree(folder)
+            raise
+        return folder
+
+    # After `su`, the first is that of another user. A socket's path has only about 100 bytes.
+    for parent in filter(None, (os.environ.get("XDG_RUNTIME_DIR"), tempfile.gettempdir())):
+        with suppress(OSError):
+            return bind_below(parent)
+    return bind_below("/tmp")
 
 
 def _end_with(shell_pid: int) -> None:
