@@ -270,10 +270,8 @@ def run(arguments: Sequence[str], program: str = "kschedx") -> int:
         if isinstance(end.__context__, BrokenPipeError):  # rich turns that error into SystemExit.
             return _handle_closed_pipe()
         raise
-    except OSError as error:
-        place = "" if error.filename is None else f"{error.filename}: "
-        _print_error(f"error[system]: {place}{error.strerror or error}", None)
-        return EXIT_INPUT_UNUSABLE
+    except (OSError, MemoryError) as error:
+        return _report_system_error(error)
     except Exception as error:
         return _report_internal_error(error, verbose=VERBOSE_KEY in context)
 
@@ -331,6 +329,18 @@ def _report_usage_error(error: typer.TyperException, arguments: Sequence[str]) -
         hint = f"{advice}; {hint}"
     _print_error(f"error[usage]: {message}", hint)
     return error.exit_code
+
+
+def _report_system_error(error: OSError | MemoryError) -> int:
+    """Print what the operating system has refused, and return the exit code."""
+    if isinstance(error, MemoryError):
+        error.__traceback__ = None  # Its frames hold the memory that the message needs.
+        hint = "allow kschedx more memory, or give it less input, such as one namespace"
+        _print_error("error[system]: memory ran out", hint)
+    else:
+        place = "" if error.filename is None else f"{error.filename}: "
+        _print_error(f"error[system]: {place}{error.strerror or error}", None)
+    return EXIT_INPUT_UNUSABLE
 
 
 def _report_internal_error(error: Exception, *, verbose: bool) -> int:

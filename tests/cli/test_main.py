@@ -46,6 +46,12 @@ ENDS: dict[str, tuple[BaseException, int, str]] = {
         3,
         "error[system]: a.json: Permission denied\n",
     ),
+    "no memory": (
+        MemoryError(),
+        3,
+        "error[system]: memory ran out\n"
+        "hint: allow kschedx more memory, or give it less input, such as one namespace\n",
+    ),
     "interrupted": (KeyboardInterrupt(), 130, ""),
     "the command's own exit code": (typer.Exit(1), 1, ""),
 }
