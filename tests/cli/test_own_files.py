@@ -78,6 +78,25 @@ def test_an_answer_says_when_its_snapshot_was_saved(question):
     assert "Read from shop.json, saved on 2026-12-20 at 10:00 UTC." in answer.out
 
 
+@pytest.mark.parametrize(
+    ("taken_at", "ending"),
+    [
+        ("2026-12-20T10:00:00+00:00", ", saved on 2026-12-20 at 10:00 UTC."),
+        ("2026-12-20 10:00:00Z", ", saved on 2026-12-20 at 10:00 UTC."),
+        ("2026-12-21T00:30:00+02:00", ", saved on 2026-12-20 at 22:30 UTC."),
+        ("yesterday", "."),
+    ],
+)
+def test_the_time_of_a_snapshot_is_shown_in_utc(taken_at, ending):
+    ask(*SNAPSHOT, "shop.json")
+    file = Path("shop.json")
+    saved_list = json.loads(file.read_text())
+    saved_list["metadata"]["annotations"]["kschedx.io/taken-at"] = taken_at
+    file.write_text(json.dumps(saved_list))
+
+    assert f"Read from shop.json{ending}" in ask("why", "-f", "shop.json").out
+
+
 def test_a_bundled_example_has_no_date():
     assert "saved on" not in ask("why", "-f", "example:shop").out
 

@@ -12,6 +12,7 @@ manifests can be compared with them.
 from collections import Counter
 from collections.abc import Callable, Collection, Iterator, Mapping
 from contextlib import suppress
+from datetime import UTC, datetime
 from itertools import count
 from typing import Any, Final
 
@@ -84,7 +85,6 @@ _OWN_PREFIX: Final = lazy_compile(r"kschedx\.io/")
 If a List has such an annotation, kschedx saved it. The objects in that List then lack some of their
 fields.
 """
-_UTC_MINUTE: Final = lazy_compile(r"(?a)(\d{4}-\d\d-\d\d)T(\d\d:\d\d):[\d.]+Z")
 _VERSION: Final = lazy_compile(r"v?(\d{1,9})\.(\d{1,9})(?:\.(\d{1,9}))?")
 
 
@@ -538,9 +538,12 @@ class SnapshotBuilder:
 
 
 def _format_time(timestamp: str) -> str | None:
-    """Return a timestamp as "2026-03-01 at 12:25 UTC"; None if it is not valid."""
-    match = _UTC_MINUTE.fullmatch(timestamp)
-    return match and f"{match[1]} at {match[2]} UTC"
+    """Return a timestamp as "2026-03-01 at 12:25 UTC"; None if it is not valid, or has no zone."""
+    try:
+        moment = datetime.fromisoformat(timestamp.upper())
+        return f"{moment.astimezone(UTC):%Y-%m-%d at %H:%M} UTC" if moment.tzinfo else None
+    except ValueError, OverflowError:
+        return None
 
 
 def _format_counts(count_by_kind: Mapping[str, int]) -> str:
