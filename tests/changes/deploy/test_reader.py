@@ -62,6 +62,18 @@ def test_words_are_those_of_a_shell(line):
     assert words(line) == [done.stdout.decode().split("\0")[:-1]]
 
 
+@pytest.mark.parametrize("script", ["# deploy\rk a\rk b", "\rk a\rk b\r", "# deploy\r\nk a\r\nk b"])
+def test_lines_may_end_with_a_carriage_return(script):
+    lines = [(line.number, line.words[1:]) for line in expanded(script)]
+
+    assert lines == [(2, ("a",)), (3, ("b",))]
+
+
+@pytest.mark.parametrize("script", ["k 'a\rb'", "# c\nk 'a\rb'\n"])
+def test_carriage_return_within_a_line_stays(script):
+    assert [line.words[1:] for line in expanded(script)] == [("a\rb",)]
+
+
 def test_commands_know_their_line_and_their_here_document():
     script = "#!/bin/sh\n\nk a &&\n  k b; k c <<'EOF'\n$x `y`\nEOF\nk d\r\n"
 

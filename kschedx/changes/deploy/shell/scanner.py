@@ -99,8 +99,16 @@ def parse_script(text: str, problems: Problems) -> Sequence[Chain]:
     """
     if UNKNOWN in text:
         raise UnreadableError("the script has a NUL character", "save it as UTF-8")
-    scanner = _Scanner(text.replace("\r\n", "\n"), problems)
+    scanner = _Scanner(_with_line_feeds(text), problems)
     return statements_of(scanner.tokens(), problems)
+
+
+def _with_line_feeds(text: str) -> str:
+    """Return a script with LF at the ends of its lines, where it has CR LF, or only ever CR."""
+    # A command of one line may have a CR within quotes. It then neither is a comment, nor ends so.
+    if "\n" not in text and (text.endswith("\r") or text.lstrip().startswith("#")):
+        return text.replace("\r", "\n")
+    return text.replace("\r\n", "\n")
 
 
 class _Scanner:
