@@ -111,7 +111,7 @@ def shared_reading() -> Iterator[None]:
 
 @contextlib.contextmanager
 def check_without_fixes() -> Iterator[None]:
-    """Let `check` search for no fixes. That is most of its work, and it has no such option."""
+    """Let `check` of manifests act as with --no-fixes, in command lines that others build."""
 
     def only_findings(*arguments: Any, **options: Any) -> CheckResult:
         return check_cluster(*arguments, **options | {"with_fixes": False})

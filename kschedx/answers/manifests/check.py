@@ -151,6 +151,8 @@ def _check_apply(  # noqa: PLR0913
     accepted_doubts = doubts_left_out(enabled, reported)
     reported = [
         add_fixes(finding, lacks_node=lacks_assumed_node(finding, change, snapshot))
+        if with_fixes
+        else replace(finding, fixes=(), facts=None, search=None)
         for finding in _without_repeated_risks(reported)
     ]
     if any(finding.suspect_fields for finding in reported):

@@ -191,6 +191,9 @@ def check(
             "--node-loss", help="Also check whether the pods still fit if any one node fails."
         ),
     ] = False,
+    no_fixes: Annotated[
+        bool, _finding_option("--no-fixes", help="Do not search for fixes.")
+    ] = False,
     config: Annotated[
         str | None,
         _finding_option(
@@ -312,7 +315,7 @@ def check(
         raise UsageError("options-contradict", "--nodes can be used only with --no-cluster")
     cluster_files = (*(sources.filenames or ()), *(sources.with_files or ()))
     refuse_stdin_twice([*paths, *(base or ()), *cluster_files])
-    _refuse_contradictions(rendering, base, write_baseline)
+    _refuse_contradictions(rendering, base, write_baseline, no_fixes=no_fixes)
     from kschedx.answers.manifests.check_result import check_report
     from kschedx.base.record import replace
     from kschedx.cli.commands.check_run import CheckRun
@@ -352,12 +355,13 @@ def check(
         stdin_as=stdin_filename,
         options=repeated_options,
         asking=asking,
+        with_fixes=not no_fixes,
     )
     try:
         run, setting_changes = without_own_leniency(run, settings_source, rendering)
         is_short = output is CheckFormat.TEXT and not details
         result, patch = (
-            (run.audit(is_short=is_short, with_fixes=write_baseline is None), None)
+            (run.audit(is_short=is_short, with_fixes=not no_fixes and write_baseline is None), None)
             if audits
             else run.answer(rendering)
         )
@@ -410,8 +414,14 @@ def _require_one_subject(given: Mapping[str, object], sources: Sources, *, audit
 
 
 def _refuse_contradictions(
-    rendering: RenderingOptions, base: Sequence[str] | None, write_baseline: str | None
+    rendering: RenderingOptions,
+    base: Sequence[str] | None,
+    write_baseline: str | None,
+    *,
+    no_fixes: bool,
 ) -> None:
+    if rendering.diff and no_fixes:
+        raise UsageError("options-contradict", "--diff cannot be used with --no-fixes")
     if base and rendering.base_ref is not None:
         raise UsageError("options-contradict", "--base cannot be used with --base-ref")
     if rendering.diff and write_baseline is not None:

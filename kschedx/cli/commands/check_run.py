@@ -105,6 +105,8 @@ class CheckRun(Record, dict=True):
     """The user's options, to be repeated in the commands that an error or a finding suggests."""
     asking: ServerQueryOptions
     """What the live cluster may be asked: the options --dry-run=server and --read-keys."""
+    with_fixes: bool = True
+    """Whether to search for the fixes of findings in manifests."""
 
     @property
     def snapshot(self) -> Snapshot | None:
@@ -395,7 +397,9 @@ class CheckRun(Record, dict=True):
             snapshot = self._live.add_server_answers(
                 self.asking, snapshot, find_writes, self.display._replace(quiet=True)
             )
-        result = check_cluster(snapshot, change, setup, self.settings, self.accepted)
+        result = check_cluster(
+            snapshot, change, setup, self.settings, self.accepted, with_fixes=self.with_fixes
+        )
         if not self.guesses_nodes:
             return result
 
