@@ -4,8 +4,7 @@ The users of an object come from the same search as the risks. The list itself a
 """
 
 from collections import Counter
-from collections.abc import Callable, Collection, Iterator, Sequence
-from functools import cache
+from collections.abc import Collection, Iterator, Sequence
 from itertools import chain
 from typing import TYPE_CHECKING
 
@@ -22,7 +21,6 @@ from kschedx.replay.apiserver.merging.differences import FieldChange
 
 if TYPE_CHECKING:
     from kschedx.changes.detection.users.objects import Identity
-    from kschedx.changes.detection.users.results import Losses
     from kschedx.changes.detection.users.search import Use, UserSearch
 
 
@@ -30,14 +28,6 @@ def changed_objects(result: ChangeResult) -> tuple[ObjectChange, ...]:
     """Return an entry for each object that differs in the end, or may."""
     if not result.knows_earlier_state:
         return ()
-    changes = net_changes(result)
-
-    @cache
-    def losses() -> Losses:
-        from kschedx.changes.detection.users.results import Losses  # a workload has no users
-
-        return Losses(result, changes)
-
     from_files = {write.name for write in result.options.writes}
     for command in result.commands:
         sent = command.end.command
@@ -45,13 +35,14 @@ def changed_objects(result: ChangeResult) -> tuple[ObjectChange, ...]:
         if has_files or command.prunes or sent.program != "kubectl":
             from_files.update(write.name for write in command.end.request.sent_writes)
     entries = (
-        _entry_for(each, losses, is_typed=each.name not in from_files) for each in changes.values()
+        _entry_for(each, result, is_typed=each.name not in from_files)
+        for each in result.derived(net_changes).values()
     )
     return tuple(chain.from_iterable(entries))
 
 
 def _entry_for(
-    change: NetChange, losses: Callable[[], Losses], *, is_typed: bool
+    change: NetChange, result: ChangeResult, *, is_typed: bool
 ) -> Iterator[ObjectChange]:
     """Yield the entry of an object. `is_typed` says that the user's command line names it."""
     action = _action_of(change)
@@ -65,14 +56,17 @@ def _entry_for(
     if not (change.may_be_named and (shows_users or named.kind.is_custom)):
         yield entry
         return
-    search = losses().search
+    from kschedx.changes.detection.users.results import Losses  # a workload has no users
+
+    losses = result.derived(Losses)
+    search = losses.search
     target = search.objects.identity_in(change)
     entry = replace(entry, object=target.shown_name)
     if shows_users:
         uses = search.uses_of(target)
-        users = list(dict.fromkeys((*(use.user for use in uses), *losses().other_users_of(change))))
+        users = list(dict.fromkeys((*(use.user for use in uses), *losses.other_users_of(change))))
         used_by = _describe_users(users) or (_no_user(search, target) if change.is_deleted else "")
-        if not change.is_deleted and _keep_old_values(uses, losses().restarted):
+        if not change.is_deleted and _keep_old_values(uses, losses.restarted):
             used_by += ", as variables: read at the next start"
         names = tuple(user.shown_name for user in users)
         entry = replace(

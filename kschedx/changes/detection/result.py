@@ -13,7 +13,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from functools import cached_property
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, cast
 
 from kschedx.base.record import Record, field, replace
 from kschedx.changes.deploy.target import CHANGED, SAME, Target, start_obstacles
@@ -203,6 +203,16 @@ class ChangeResult(Record, dict=True):
     def placement_result(self) -> Result:
         """The simulation that shows on which nodes the new pods are placed."""
         return (self.new_pods[0].run if self.new_pods else self.worst_run).result
+
+    def derived[T](self, build: Callable[[ChangeResult], T]) -> T:
+        """Return `build(self)`, computed only once, for what several readers of a result need."""
+        if build not in self._derived:
+            self._derived[build] = build(self)
+        return cast("T", self._derived[build])
+
+    @cached_property
+    def _derived(self) -> dict[object, object]:
+        return {}
 
     @cached_property
     def new_pods(self) -> Sequence[NewPods]:

@@ -22,8 +22,8 @@ def detect(change: ChangeResult) -> Iterator[Issue]:
     from kschedx.changes.detection.net_changes import net_changes
     from kschedx.changes.detection.users.results import Losses
 
-    changes = net_changes(change)
-    for found in Losses(change, changes).results():
+    changes = change.derived(net_changes)
+    for found in change.derived(Losses).results():
         issue: Issue
         if isinstance(found, Doubt):
             issue = found

@@ -10,7 +10,7 @@ from kschedx.changes.deploy.delete_objects import DeleteObjects
 from kschedx.changes.deploy.target import SAME
 from kschedx.changes.detection.links.change import LinkedChange
 from kschedx.changes.detection.links.pod_addresses import used_addresses
-from kschedx.changes.detection.net_changes import NetChange, with_known_start
+from kschedx.changes.detection.net_changes import NetChange, net_changes, with_known_start
 from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.detection.users.bounds import kinds_to_list, unseen_users
 from kschedx.changes.detection.users.definitions import defined_kind, lost_objects
@@ -38,9 +38,9 @@ from kschedx.model.snapshot.served_api import ServedKind
 class Losses:
     """What one change takes away, and who needs it."""
 
-    def __init__(self, result: ChangeResult, changes: Mapping[ObjectName, NetChange]) -> None:
+    def __init__(self, result: ChangeResult) -> None:
         self._result = result
-        self._changes = changes
+        self._changes = changes = result.derived(net_changes)
         cluster = result.before
         altered = list(with_known_start(changes.values()))
         written = result.world.snapshot.written_config
@@ -91,7 +91,7 @@ class Losses:
     @cached_property
     def _users_in_needs(self) -> Mapping[ObjectName, Sequence[Identity]]:
         users = defaultdict[ObjectName, list[Identity]](list)
-        for found in self._all_results():
+        for found in self._all_results:
             if isinstance(found, Need):
                 users[found.origin.object] += found.users
         return users
@@ -106,9 +106,13 @@ class Losses:
 
     def results(self) -> Iterator[Need | Doubt]:
         """Yield the needs that are no longer met, and the doubts about what could not be seen."""
-        return map(self._unless_handed_over, self._all_results())
+        return map(self._unless_handed_over, self._all_results)
 
-    def _all_results(self) -> Iterator[Need | Doubt]:
+    @cached_property
+    def _all_results(self) -> Sequence[Need | Doubt]:
+        return list(self._find_results())
+
+    def _find_results(self) -> Iterator[Need | Doubt]:
         for taken in self._taken:
             yield from self._results_for(taken)
         rights = LostRights(self.search)
