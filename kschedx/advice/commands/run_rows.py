@@ -100,6 +100,10 @@ def _commands_and_waits(steps: Sequence[Step]) -> Iterator[CommandLine | str]:
     seen = {NO_COMMAND}  # an empty command is never yielded
     commands_by_step = [_commands_of(step, steps[index + 1 :]) for index, step in enumerate(steps)]
     for index, step in enumerate(steps):
+        if index and _is_manual_edit(step) and _is_manual_edit(steps[index - 1]):
+            has_new_command = not seen.issuperset(commands_by_step[index])
+            if not has_new_command:
+                continue  # the text of the previous pause names this step's object too
         for command in commands_by_step[index]:
             if command not in seen:
                 seen.add(command)
@@ -113,6 +117,12 @@ def _commands_and_waits(steps: Sequence[Step]) -> Iterator[CommandLine | str]:
 def _is_done_by_hand(step: Step) -> bool:
     """Return whether a step has no command. Recreating pods does not count: a Note row has that."""
     return not step.command and step.code != RecreatePods.code
+
+
+def _is_manual_edit(step: Step) -> bool:
+    """Return whether the user changes an object by hand, and waits for nothing else."""
+    has_other_wait = step.scaled_by or step.deployed_by or step.wait
+    return _is_done_by_hand(step) and step.target is not None and not has_other_wait
 
 
 def _commands_of(step: Step, later: Sequence[Step]) -> tuple[CommandLine, CommandLine]:
@@ -141,15 +151,10 @@ def _name_objects_changed_together(steps: Sequence[Step], index: int) -> str:
 
     All these steps then get the same text, and so share one Wait row.
     """
-
-    def is_manual_edit(step: Step) -> bool:
-        has_other_wait = step.scaled_by or step.deployed_by or step.wait
-        return _is_done_by_hand(step) and step.target is not None and not has_other_wait
-
     adjacent = [steps[index]]
-    if is_manual_edit(steps[index]):
-        earlier = list(takewhile(is_manual_edit, reversed(steps[:index])))
-        adjacent = [*reversed(earlier), *takewhile(is_manual_edit, steps[index:])]
+    if _is_manual_edit(steps[index]):
+        earlier = list(takewhile(_is_manual_edit, reversed(steps[:index])))
+        adjacent = [*reversed(earlier), *takewhile(_is_manual_edit, steps[index:])]
     names = (
         step.owner or f"{step.target.kind} {step.target.name}" for step in adjacent if step.target
     )

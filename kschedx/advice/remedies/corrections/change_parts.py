@@ -12,10 +12,12 @@ if there is one.
 
 import json
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
+from functools import cached_property
 from typing import Any, Final, Self
 
 from kschedx.base.addresses import hide_in_addresses
+from kschedx.base.caching import cached_for_last
 from kschedx.base.nested_values import (
     Address,
     is_list_segment,
@@ -55,7 +57,7 @@ _MOUNT_KEYS: Final = ("name", "devicePath", "mountPropagation")
 _POD_SPEC_PATH: Final = ("spec", "template", "spec")
 
 
-class ChangePart(Record):
+class ChangePart(Record, dict=True):
     """A field that a request changes. Without a path, it is the whole request."""
 
     write: Write
@@ -87,7 +89,7 @@ class ChangePart(Record):
     def key(self) -> tuple[ObjectName, int, Address[str]]:
         return self.object_name, self.line, self.path
 
-    @property
+    @cached_property
     def new_value(self) -> Any:
         """The field's value after the change; None if the change removes the field."""
         manifest = self.write.requested_object and self.write.requested_object.manifest
@@ -144,7 +146,7 @@ class ChangePart(Record):
         """Whether the part is a port of a container or a Service that takes another's place."""
         return self.renamed is not None and self.path[-2:-1] == ("ports",)
 
-    @property
+    @cached_property
     def old_and_new_text(self) -> tuple[str, str] | None:
         """The port, name or other single value before and after the change; None if it has none."""
         if self.renamed and self.moves_port:
@@ -159,7 +161,7 @@ class ChangePart(Record):
         """The path as text for the user. In a pod template, it starts within the pod's spec."""
         return _field_name(self.path)
 
-    @property
+    @cached_property
     def treatment(self) -> Treatment:
         """What the assessment makes of this field, such as whether its effect is simulated."""
         default = Treatment.SIMULATED if self.write.after.typed_object else Treatment.ASSUMED
@@ -375,8 +377,18 @@ def script_parts(run: SimulatedScript) -> list[ChangePart]:
     ]
 
 
-def _changes_within(path: Address[str], write: Write) -> list[FieldChange]:
-    return [each for each in write.changes if _is_within(each.path, path)]
+def _changes_within(path: Address[str], write: Write) -> Sequence[FieldChange]:
+    return _changes_by_outer_path(write).get(path, ())
+
+
+@cached_for_last
+def _changes_by_outer_path(write: Write) -> Mapping[Address[str], Sequence[FieldChange]]:
+    """Return the changed fields of a write under their own paths, and under each that has them."""
+    changes: dict[Address[str], list[FieldChange]] = {}
+    for change in write.changes:
+        for length in range(len(change.path) + 1):
+            changes.setdefault(change.path[:length], []).append(change)
+    return changes
 
 
 def _is_within(path: Address[str], outer: Address[str]) -> bool:
