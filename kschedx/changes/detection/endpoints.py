@@ -31,7 +31,7 @@ from kschedx.model.cluster.workloads.ownership import (
     Owner,
     controller_chain,
     owner_of,
-    pods_in_namespace,
+    pods_with_labels,
     template_of,
 )
 from kschedx.model.snapshot.snapshot import key_of
@@ -191,12 +191,12 @@ class Endpoints(Record, dict=True):
         The labels come from a real pod of the same workload that the Service's `old` or `new`
         version selects.
         """
-        real_pods = pods_in_namespace(self.change.before, new.namespace)
+        before = self.change.before
         examples = {
             self.workload_of(pod): pod
             for service in (old, new)
-            for pod in real_pods
-            if selects(service, pod) and not pod.terminal
+            for pod in pods_with_labels(before, new.namespace, service.spec.selector)
+            if not pod.terminal
         }
         kept = {name: self._kept_labels(name, pod, old) for name, pod in examples.items()}
         return [

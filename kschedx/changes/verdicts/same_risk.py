@@ -52,13 +52,16 @@ def _comparison_key(risk: Risk) -> tuple[object, ...]:
 def grouped_risks(risks: Iterable[Risk]) -> list[list[Risk]]:
     """Group the risks by `is_same_risk`. The groups and their members keep the order of `risks`."""
     groups: list[list[Risk]] = []
+    open_groups: list[list[Risk]] = []  # those that another risk could join
     for risk in risks:
-        for group in groups:
+        for group in open_groups:
             if is_same_risk(group[0], risk):
                 group.append(risk)
                 break
         else:
             groups.append([risk])
+            if risk.code in _GROUPABLE_CODES:
+                open_groups.append(groups[-1])
     return groups
 
 

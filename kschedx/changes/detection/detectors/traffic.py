@@ -27,7 +27,10 @@ from kschedx.model.api.core import Service, ServicePort
 from kschedx.model.api.pod import Pod
 from kschedx.model.cluster.admission.webhooks import selects, service_pods
 from kschedx.model.cluster.wording.references import ObjectName
-from kschedx.model.cluster.workloads.ownership import pods_in_namespace, template_of
+from kschedx.model.cluster.workloads.ownership import (
+    pods_with_labels,
+    template_of,
+)
 from kschedx.model.ecosystem.version_labels import VERSION_LABELS
 from kschedx.model.snapshot.snapshot import key_of
 
@@ -183,8 +186,8 @@ def _doubt_about_kept(
 
     # There is a gap if the Service stops using its old pods before a new pod is Ready.
     change = endpoints.change
-    old_pods = pods_in_namespace(change.before, new.namespace)
-    still_selected = [pod for pod in old_pods if pod.ready and selects(new, pod)]
+    old_pods = pods_with_labels(change.before, new.namespace, new.spec.selector)
+    still_selected = [pod for pod in old_pods if pod.ready]
     lost_ports = [] if is_moved else endpoints.lost_ports(old, new, served, still_selected)
     if not is_moved:
         has_gap = bool(lost_ports)

@@ -5,11 +5,11 @@ need DNS to do so, and that an ingress controller connects to the Service of a r
 """
 
 import re
-from collections.abc import Collection, Iterable, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from functools import cached_property, partial
 from typing import Final, NamedTuple
 
-from kschedx.base.caching import cached_by_identity
+from kschedx.base.caching import cached_by_identity, cached_for_recent
 from kschedx.changes.detection.links import plugin_policies
 from kschedx.changes.detection.links.cluster import LinkedCluster, PodSource
 from kschedx.changes.detection.links.pod_addresses import (
@@ -47,6 +47,8 @@ _PROXY_WORDS: Final = re.compile(
     r"|skipper|pomerium|cloudflare|tailscale|ngrok|router"
 )
 """Matches a label or an image of pods that may serve routes."""
+_MAX_CACHED_SELECTORS: Final = 16
+"""The policies of a cluster name the namespaces of its ingress controllers in only a few ways."""
 
 
 class Connection(NamedTuple):
@@ -289,10 +291,7 @@ class Traffic(Policies):
         selector = peer.pod_selector or LabelSelector()
         own_namespace = connection.server.namespace
         if peer.namespace_selector is None:
-            sources = self.cluster.pod_sources(own_namespace)
-            selected = [
-                each for each in sources if Labels(each.labels).match(selector) is not False
-            ]
+            selected = self.sources_matching(own_namespace, selector)
             if not self.cluster.has_all(Pod, own_namespace):
                 # The manifests lack a controller that a chart or a Gateway makes.
                 is_named = _PROXY_WORDS.search(f"{own_namespace} {selector}")
@@ -300,16 +299,27 @@ class Traffic(Policies):
                     return None
             others = (each for each in selected if each.name != connection.server_name)
             return None if any(map(_may_be_proxy, others)) else False
+        if not self._all_namespaces:
+            return None
+        names = self._namespaces_matching(peer.namespace_selector)
+        return None if any(self.sources_matching(name, selector) for name in names) else False
+
+    @cached_property
+    def _all_namespaces(self) -> Collection[str]:
+        """The names of all namespaces; empty unless the pods of each were read."""
         snapshot = self.cluster.snapshot
         names = () if snapshot.coverage.covered_namespaces else snapshot.all(Namespace)
-        if not (names and all(self.cluster.has_all(Pod, name) for name in names)):
-            return None
-        for name in names:
-            if self.namespace_labels(name).match(peer.namespace_selector) is not False:
-                sources = self.cluster.pod_sources(name)
-                if any(Labels(each.labels).match(selector) is not False for each in sources):
-                    return None
-        return False
+        return names if all(self.cluster.has_all(Pod, name) for name in names) else ()
+
+    @cached_property
+    def _namespaces_matching(self) -> Callable[[LabelSelector], Sequence[str]]:
+        """A function that returns the namespaces which a selector may match."""
+
+        def find(selector: LabelSelector) -> Sequence[str]:
+            names = self._all_namespaces
+            return [n for n in names if self.namespace_labels(n).match(selector) is not False]
+
+        return cached_for_recent(find, _MAX_CACHED_SELECTORS)
 
 
 traffic_in: Final = cached_by_identity(Traffic, size=2)

@@ -140,6 +140,16 @@ class Policies:
         is_invented = self.cluster.running.is_invented and len(labels) == 1
         return Labels(labels, are_complete=namespace is not None and not is_invented)
 
+    def sources_matching(self, namespace: str, selector: LabelSelector) -> list[PodSource]:
+        """Return the pod sources of a namespace that a selector matches, or may match."""
+        try:
+            required = parse_label_selector(selector).exact
+        except SelectorError:
+            required = ()  # an invalid selector may match any pod
+        fixed = {key: value for key, value in required if not _LABEL_OF_ONE_POD.fullmatch(key)}
+        candidates = self.cluster.selected_by(namespace, fixed)
+        return [each for each in candidates if Labels(each.labels).match(selector) is not False]
+
     def selecting(
         self, pods: Pods, direction: Direction
     ) -> list[tuple[NetworkPolicy, bool | None]]:

@@ -19,7 +19,7 @@ from kschedx.model.api.webhooks import (
     ValidatingWebhookConfiguration,
     Webhook,
 )
-from kschedx.model.cluster.workloads.ownership import pods_in_namespace
+from kschedx.model.cluster.workloads.ownership import pods_in_namespace, pods_with_labels
 from kschedx.model.snapshot.snapshot import Snapshot
 
 WEBHOOK_CONFIGURATION_KINDS: Final = (MutatingWebhookConfiguration, ValidatingWebhookConfiguration)
@@ -116,8 +116,8 @@ def service_pods(key: str, snapshot: Snapshot) -> list[Pod]:
     service = snapshot.get(Service, key)
     if service is None or not service.spec.selector:
         return []
-    pods = pods_in_namespace(snapshot, service.namespace)
-    return [pod for pod in pods if selects(service, pod) and not pod.terminal]
+    pods = pods_with_labels(snapshot, service.namespace, service.spec.selector)
+    return [pod for pod in pods if not pod.terminal]
 
 
 def selects(service: Service, pod: Pod) -> bool:

@@ -41,6 +41,7 @@ from kschedx.model.cluster.views.indexes import (
     taints_and_labels,
 )
 from kschedx.model.cluster.views.node_view import NodeView
+from kschedx.model.cluster.views.pod_hosts import hosts_of
 from kschedx.model.cluster.views.pod_indexes import (
     NodesByAntiAffinity,
     PodsByNamespace,
@@ -482,8 +483,7 @@ class ClusterView:
         """Remove these pods from their nodes and from `waiting`, but not from the snapshot."""
         hosts: list[str] = []
         for namespace in {key.partition("/")[0] for key in keys}:
-            by_node = self.pods_in_namespace(namespace)
-            hosts += [name for name, pods in by_node.items() for pod in pods if pod.key in keys]
+            hosts += hosts_of(keys, self.pods_in_namespace(namespace))
         nodes = {
             name: self.nodes[name].without_pods(
                 pod for pod in self.nodes[name].pods if pod.key in keys

@@ -160,13 +160,25 @@ def _controller_of(item: Object) -> Owner | None:
 
 
 class _OwnerIndex[T: Object]:
-    """The objects of one kind by namespace and owner. A namespace is indexed on first use."""
+    """The objects of one kind by namespace, owner and label. Each index is built on first use."""
 
     def __init__(self, kind: type[T], items: Mapping[str, T]) -> None:
         self._by_namespace = LazyDict[str, Sequence[T]](
             lambda namespace: list(in_namespace(kind, items, namespace).values())
         )
         self._positions: dict[object, dict[Owner | None, list[int]]] = {}
+        self._by_label = LazyDict[tuple[str, str], Mapping[str, Sequence[T]]](self._group_by_value)
+
+    def with_label(self, namespace: str, key: str, value: str) -> Sequence[T]:
+        return self._by_label[namespace, key].get(value, ())
+
+    def _group_by_value(self, namespace_and_key: tuple[str, str]) -> Mapping[str, Sequence[T]]:
+        namespace, key = namespace_and_key
+        by_value = defaultdict[str, list[T]](list)
+        for item in self.in_namespace(namespace):
+            if (value := item.metadata.labels.get(key)) is not None:
+                by_value[value].append(item)
+        return by_value
 
     def in_namespace(self, namespace: str) -> Sequence[T]:
         return self._by_namespace[namespace]
@@ -237,7 +249,7 @@ def pods_of(snapshot: Snapshot, workload: Workload) -> tuple[Pod, ...]:
     index = _pod_index(snapshot.all(Pod))
     pods = index.in_namespace(owner.namespace)
     if workload.name_label:
-        labelled = (pod for pod in pods if pod.labels.get(workload.name_label) == workload.name)
+        labelled = index.with_label(owner.namespace, workload.name_label, workload.name)
         return tuple(pod for pod in labelled if pod.metadata.controller)
     if not workload.uses_replica_sets:
         return tuple(pods[position] for position in index.positions_of(owner))
@@ -251,6 +263,14 @@ def pods_of(snapshot: Snapshot, workload: Workload) -> tuple[Pod, ...]:
 def pods_in_namespace(snapshot: Snapshot, namespace: str) -> Sequence[Pod]:
     """Return the namespace's pods, including finished ones, in the snapshot's order."""
     return _pod_index(snapshot.all(Pod)).in_namespace(namespace)
+
+
+def pods_with_labels(snapshot: Snapshot, namespace: str, labels: Mapping[str, str]) -> list[Pod]:
+    """Return those of `pods_in_namespace` that have all these labels."""
+    index = _pod_index(snapshot.all(Pod))
+    groups = (index.with_label(namespace, key, value) for key, value in labels.items())
+    candidates = min(groups, key=len, default=index.in_namespace(namespace))
+    return [pod for pod in candidates if labels.items() <= pod.labels.items()]
 
 
 @cached_for_last
