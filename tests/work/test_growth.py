@@ -92,3 +92,11 @@ def test_restarts_of_all_workloads_share_one_index_of_the_pods_nodes():
     calls = calls_for("try", *IN_CLUSTER, "kubectl", "delete", "configmap/unused", "-n", "shop")
 
     assert (calls["hosts_of"], calls["_Hosts._by_key"]) == (5, 1)
+
+
+def test_audit_assesses_one_fix_once_for_all_workloads_with_its_cause():
+    def calls(size):
+        save("cluster.json", cluster(size, priorityClassName="gone"))
+        return calls_for("check", "--all", *IN_CLUSTER)
+
+    assert growing_fast(calls(SMALL), calls(LARGE)) == {}

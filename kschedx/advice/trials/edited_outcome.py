@@ -8,6 +8,7 @@ from collections.abc import Sequence
 
 from kschedx.advice.edits.drains import RestartElsewhere
 from kschedx.advice.edits.edit import Edits
+from kschedx.base.caching import cached_for_recent
 from kschedx.base.record import replace
 from kschedx.base.words import join_few_names
 from kschedx.changes.scenarios.rollout.analysis import RolloutAnalysis
@@ -33,6 +34,10 @@ def outcome_of_rollout(
     return replace(outcome, effects=worst_per_workload((*outcome.effects, *earlier)))
 
 
+_worst_of_run = cached_for_recent(worst_per_workload, size=1)
+"""`worst_per_workload` for one simulation, which all workloads with the same cause share."""
+
+
 def outcome_of_change(
     run: Simulated, preparation: Simulated | None, owner: Owner, before: InitialState
 ) -> Outcome:
@@ -43,7 +48,7 @@ def outcome_of_change(
     return replace(
         outcome,
         replaces_pods=outcome.replaces_pods and is_written,
-        effects=worst_per_workload(effects),
+        effects=_worst_of_run(effects),
     )
 
 

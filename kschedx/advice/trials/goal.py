@@ -298,10 +298,10 @@ class SimulatedEdits(Record, dict=True):
     @cached_property
     def risks(self) -> Sequence[Risk]:
         """The risks of the edited change, and of the rollouts in `preparation_run`."""
-        risks = self.result.assessment.risks
-        if self.preparation_run is None:
-            return risks
-        return (*workload_risks(self.preparation_run.world, self.preparation_run.effects), *risks)
+        if self.same_run is not None:
+            return self.same_run.risks
+        earlier, risks = self.preparation_run, self.result.assessment.risks
+        return (*workload_risks(earlier.world, earlier.effects), *risks) if earlier else risks
 
     @property
     def defeats_change(self) -> bool:

@@ -16,6 +16,7 @@ from collections.abc import Container, Iterable, Iterator, Sequence
 from functools import cached_property
 from itertools import chain
 
+from kschedx.base.caching import cached_for_recent
 from kschedx.base.record import Record, replace
 from kschedx.model.api.core import ConfigMap
 from kschedx.model.api.karpenter import NodePool
@@ -454,6 +455,10 @@ def _nodes_differ(old: NodeView, new: NodeView) -> bool:
     return old.node != new.node or len(old.pods) != len(new.pods)
 
 
+_in_worst_order = cached_for_recent(worst_first, size=1)
+"""`worst_first` for the effects that the outcomes of many workloads share."""
+
+
 def add_moved_pods(
     outcome: Outcome, keys: Sequence[str], before: InitialState, not_replaced: Container[str] = ()
 ) -> Outcome:
@@ -471,7 +476,7 @@ def add_moved_pods(
         effects[owner] = _effect_with_move(effects.get(owner), owner, pods, before)
     return replace(
         outcome,
-        effects=worst_first(effects.values()),
+        effects=_in_worst_order(tuple(effects.values())),
         own_effect=own_effect,
         moved_pods=tuple(chain.from_iterable(moves.values())),
         otherwise=outcome.otherwise

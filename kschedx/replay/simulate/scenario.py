@@ -8,6 +8,7 @@ runs it in one of the orders of events that Kubernetes allows, and returns the e
 from __future__ import annotations
 
 from collections.abc import Callable
+from functools import cached_property
 from typing import Any, Protocol, Self
 
 from kschedx.base.record import Record, replace
@@ -93,7 +94,7 @@ class PlainChange(Scenario):
         return replace(self, change=replace(self.change, actions=actions))
 
 
-class SimulatedChange(Record):
+class SimulatedChange(Record, dict=True):
     """The final state of a `PlainChange`."""
 
     scenario: PlainChange
@@ -107,7 +108,7 @@ class SimulatedChange(Record):
     def effects(self) -> tuple[Effect, ...]:
         return self.result.effects
 
-    @property
+    @cached_property
     def succeeds(self) -> bool:
         """Whether each changed workload has exactly the pods that it wants, and all are Ready."""
         store = self.world.store
