@@ -1,4 +1,4 @@
-"""Measures time and memory: `make bench`, or `python -m benchmarks why-live growth`."""
+"""Measures time and memory: `make bench`, or `python -m benchmarks live growth`."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from pathlib import Path
 from statistics import median_low
 
 from benchmarks.bench import Bench, NotMeasuredError, Used
-from benchmarks.page import page
+from benchmarks.page import page, with_live_section
 from benchmarks.rows import ROWS, Row, make
 from benchmarks.tables import Measured, tables
 
@@ -81,13 +81,16 @@ def main() -> None:
     with tempfile.TemporaryDirectory() as folder:
         bench = Bench(Path(folder), make)
         with suppress(KeyboardInterrupt):  # what is measured by then is printed
-            for name, together in groupby(rows, lambda row: "growth" if row.nodes else row.name):
+            for name, together in groupby(rows, lambda row: row.group):
                 print(f"{name} ...", file=sys.stderr, flush=True)
                 with bench.servers:
                     results |= measure(bench, list(together), options.runs)
     print("\n\n".join(filter(None, tables(results).values())))
-    if len(results) == len(ROWS):  # so that all figures on the page come from one run
+    # All figures in a part of the page come from one run.
+    if len(results) == len(ROWS):
         PAGE.write_text(page(results, load))
+    elif all(row in results for row in ROWS if row.is_live):
+        PAGE.write_text(with_live_section(PAGE.read_text(), results, load))
 
 
 if __name__ == "__main__":

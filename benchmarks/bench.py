@@ -9,7 +9,7 @@ import shutil
 import signal
 import subprocess
 import sys
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from contextlib import ExitStack, suppress
 from dataclasses import dataclass
 from pathlib import Path
@@ -17,7 +17,7 @@ from resource import struct_rusage
 from threading import Timer
 from time import perf_counter
 
-from benchmarks.servers import SERVERS
+from benchmarks.servers import SERVERS, open_shell
 
 VERSION = "1.35.4"
 JUDGES = Path(os.environ.get("KSCHEDX_ORACLE_DIR", "~/.cache/kschedx-oracle")).expanduser()
@@ -25,6 +25,8 @@ CONTROL_PLANE = Path(os.environ.get("KSCHEDX_CONTROL_PLANE", JUDGES / VERSION)).
 PATIENCE_SECONDS = 900
 TERMINAL = "terminal"
 """A command that ends in `> terminal` writes to one, and is stopped after its first line."""
+IN_SHELL = " >>> "
+"""Stands between a `kschedx shell`, which stays open, and a command that is measured in it."""
 
 
 class NotMeasuredError(Exception):
@@ -48,13 +50,14 @@ class Bench:
         self.folder = folder
         self.servers = ExitStack()
         self._make = make
+        self._shells: dict[str, Mapping[str, str] | None] = {}
+        """The environment in each open shell, by the command that has started it."""
 
     def run(self, command: str) -> Used:
         """Raises NotMeasuredError if a part is missing or the command fails."""
-        program, *words = shlex.split(command)
-        arguments = [program_path(program), *words]
-        for word in words:
-            self._make(self, word)
+        shell, _, command = command.rpartition(IN_SHELL)
+        environment = self._environment_in(shell) if shell else None
+        arguments = self._prepare(command)
         source = Path(os.devnull)
         if "<" in arguments:
             source = self.folder / arguments.pop()
@@ -62,12 +65,13 @@ class Bench:
         if arguments[-2:] == [">", TERMINAL]:
             return self._until_first_line(arguments[:-2])
         errors = self.folder / "errors.txt"
-        ask = SERVERS.get(words[0]) if words else None
+        ask = SERVERS.get(arguments[1]) if arguments[1:] else None
         with source.open("rb") as stdin, errors.open("wb") as stderr:
             began = perf_counter()
             process = subprocess.Popen(
                 arguments,
                 cwd=self.folder,
+                env=environment,
                 stdin=subprocess.PIPE if ask else stdin,
                 stdout=subprocess.PIPE if ask else subprocess.DEVNULL,
                 stderr=stderr,
@@ -88,6 +92,23 @@ class Bench:
             said = errors.read_text(errors="replace").strip().splitlines() or ["no message"]
             raise NotMeasuredError(f"exit code {process.returncode}, {said[0]}")
         return _used(seconds, usage)
+
+    def _prepare(self, command: str) -> list[str]:
+        """Make what the command reads, and return its arguments."""
+        program, *words = shlex.split(command)
+        path = program_path(program)
+        for word in words:
+            self._make(self, word)
+        return [path, *words]
+
+    def _environment_in(self, shell: str) -> Mapping[str, str]:
+        if shell not in self._shells:
+            opened = open_shell(self._prepare(shell), self.folder)
+            self._shells[shell] = self.servers.enter_context(opened)
+            self.servers.callback(self._shells.pop, shell)
+        if (environment := self._shells[shell]) is None:
+            raise NotMeasuredError("the shell did not start")
+        return environment
 
     def _until_first_line(self, arguments: list[str]) -> Used:
         screen, output = pty.openpty()

@@ -5,7 +5,7 @@ import shlex
 from pathlib import Path
 
 from benchmarks.bench import Bench, program_path
-from benchmarks.clusters import large
+from benchmarks.clusters import as_stored
 from benchmarks.flux_repository import TEMPLATE
 from benchmarks.live import serve
 
@@ -26,7 +26,7 @@ kschedx check new.yaml --base old.yaml""",
 def install(bench: Bench, folder: Path) -> None:
     """Serve a cluster, write the chart and the scripts, and install the release."""
     path = os.pathsep.join(str(Path(program_path(name)).parent) for name in ("helm", "kschedx"))
-    serve(bench, large.cluster(nodes=10, pods=100))
+    serve(bench, as_stored.cluster(nodes=10))
     (folder / "app/templates").mkdir(parents=True)
     (folder / "app/Chart.yaml").write_text("{apiVersion: v2, name: app, version: 1.0.0}")
     (folder / "app/templates/app.yaml").write_text(TEMPLATE)

@@ -1,7 +1,7 @@
 """A control plane that serves a large cluster.
 
-The objects are put into etcd as they are: to create 55,000 of them one by one takes longer than all
-the rest.
+The objects are put into etcd as they are: to create 100,000 of them one by one takes longer than
+all the rest.
 """
 
 from __future__ import annotations
@@ -12,10 +12,11 @@ import json
 import shutil
 import time
 from collections.abc import Iterable, Iterator
-from itertools import islice
+from http import HTTPStatus
+from itertools import batched
 from urllib.parse import urlsplit
 
-from benchmarks.bench import CONTROL_PLANE, Bench, program_path
+from benchmarks.bench import CONTROL_PLANE, PATIENCE_SECONDS, Bench, NotMeasuredError, program_path
 from benchmarks.clusters.objects import Raw
 from benchmarks.slow_link import slow_link
 from kschedx.model.api.kueue import ClusterQueue
@@ -26,7 +27,8 @@ from tests.judges.live.control_plane import ADMIN, ControlPlane, write_kubeconfi
 AT_ONCE = 100
 DELAY_SECONDS = 0.1
 DEFINITIONS = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions"
-FOLDERS = {"Node": "minions", "Pod": "pods", "Namespace": "namespaces"}
+FOLDERS = {"Node": "minions", "Service": "services/specs"}
+"""The kinds that etcd does not keep under their plural."""
 
 
 def serve(bench: Bench, cluster: Iterable[Raw]) -> ControlPlane:
@@ -39,22 +41,40 @@ def serve(bench: Bench, cluster: Iterable[Raw]) -> ControlPlane:
     bench.servers.enter_context(served)
     where = urlsplit(served.etcd)
     connection = http.client.HTTPConnection(where.hostname or "", where.port, timeout=60)
-    rest = iter(cluster)
-    while puts := [{"requestPut": put(item)} for item in islice(rest, AT_ONCE)]:
+    last_of_kind: dict[str, Raw] = {}
+    for items in batched(cluster, AT_ONCE, strict=False):
+        last_of_kind |= {item["kind"]: item for item in items}
+        puts = [{"requestPut": put(item)} for item in items]
         connection.request("POST", "/v3/kv/txn", json.dumps({"success": puts}))
         answer = connection.getresponse()
         said = answer.read()
         assert answer.status == 200, said
     connection.close()
-    time.sleep(15)  # the server's own watches have seen them
+    for item in last_of_kind.values():
+        wait_until_cached(served, item)
     return served
 
 
-def serve_far_away(bench: Bench, cluster: Iterable[Raw], *, add_ons: bool) -> None:
+def wait_until_cached(served: ControlPlane, item: Raw) -> None:
+    """Wait until the server's own watch has seen an object, and so all earlier ones of its kind."""
+    metadata, version = item["metadata"], item["apiVersion"]
+    namespace = f"namespaces/{metadata['namespace']}/" if "namespace" in metadata else ""
+    path = f"/{'apis' if '/' in version else 'api'}/{version}/{namespace}{plural(item)}"
+    deadline = time.monotonic() + PATIENCE_SECONDS
+    while (
+        served.api.call("GET", f"{path}/{metadata['name']}?resourceVersion=0")[0] != HTTPStatus.OK
+    ):
+        if time.monotonic() > deadline:
+            raise NotMeasuredError(f"the API server does not serve the {plural(item)}")
+        time.sleep(0.5)
+
+
+def serve_far_away(bench: Bench, cluster: Iterable[Raw], name: str) -> None:
     """Serve the cluster through two kubeconfigs: NAME.far with a delay, and NAME.near without.
 
-    NAME is "add-ons" if every custom kind that kschedx reads is installed, otherwise "plain".
+    If the name is "add-ons", every custom kind that kschedx reads is installed.
     """
+    add_ons = name == "add-ons"
     served = serve(bench, cluster)
     for kind in kinds.ALL if add_ons else ():
         if kind.is_custom and kind.groups[0] not in ("scheduling.k8s.io", "metrics.k8s.io"):
@@ -66,7 +86,7 @@ def serve_far_away(bench: Bench, cluster: Iterable[Raw], *, add_ons: bool) -> No
             served.api.create(kind.list_url_path(), queue)
     for suffix, seconds in (("near", 0), ("far", DELAY_SECONDS)):
         port = bench.servers.enter_context(slow_link(urlsplit(served.server).port or 0, seconds))
-        path = bench.folder / f"{'add-ons' if add_ons else 'plain'}.{suffix}"
+        path = bench.folder / f"{name}.{suffix}"
         write_kubeconfig(path, f"https://127.0.0.1:{port}", {"token": ADMIN})
         bench.servers.callback(path.unlink)  # the next row needs a server of its own
 
@@ -99,9 +119,14 @@ def definition(kind: kinds.Kind) -> Raw:
     }
 
 
+def plural(item: Raw) -> str:
+    return f"{item['kind'].lower()}s"
+
+
 def put(item: Raw) -> Raw:
     metadata = item["metadata"]
-    parts = [FOLDERS[item["kind"]], metadata.get("namespace", ""), metadata["name"]]
+    folder = FOLDERS.get(item["kind"], plural(item))
+    parts = [folder, metadata.get("namespace", ""), metadata["name"]]
     key = "/registry/" + "/".join(part for part in parts if part)
     return {
         "key": base64.b64encode(key.encode()).decode(),

@@ -10,8 +10,9 @@ from itertools import chain
 from pathlib import Path
 
 from benchmarks import flux_repository, helm_release
-from benchmarks.bench import TERMINAL, Bench
+from benchmarks.bench import IN_SHELL, TERMINAL, Bench
 from benchmarks.clusters import (
+    as_stored,
     described,
     devices,
     drain,
@@ -64,6 +65,21 @@ class Row:
     """Set where the time is compared with that of other sizes."""
 
     @property
+    def is_live(self) -> bool:
+        """Whether it reads from an API server. Such rows have their own part of the page."""
+        return self.name.startswith("live-")
+
+    @property
+    def is_beside_shell(self) -> bool:
+        """Whether `beside` asks the same question in `kschedx shell`."""
+        return IN_SHELL in self.beside
+
+    @property
+    def group(self) -> str:
+        """The rows of a group take turns, and share their servers."""
+        return "growth" if self.nodes else "live-shell" if self.is_beside_shell else self.name
+
+    @property
     def title(self) -> str:
         """The work, with a remark if the command skips the search for fixes."""
         return f"{self.work} (without fixes)" if "--no-fixes" in self.command else self.work
@@ -102,7 +118,8 @@ CLUSTERS: dict[str, Callable[[], Iterable[Raw]]] = {
     "kueue.json": kueue.cluster,
     "kueue-fair.json": partial(kueue.cluster, fair=True),
 }
-
+FAR_NODES = {"plain.far": 100, "add-ons.far": 100, "followed.far": 500}
+"""The sizes of the live clusters that are far away, by their kubeconfigs."""
 
 SNAPSHOT = "kschedx snapshot ./snapshot.json -f large-5000.json"
 """With ./ it is a file to write, not one that must exist."""
@@ -126,8 +143,8 @@ def make(bench: Bench, name: str) -> None:  # noqa: C901 - one branch for each k
         # A command inherits the peak memory of the process that starts it, which must stay small.
         with ProcessPoolExecutor(1) as child:
             child.submit(_write_described, path).result()
-    elif name in ("plain.far", "add-ons.far"):
-        serve_far_away(bench, large.cluster(nodes=100, pods=1000), add_ons=name == "add-ons.far")
+    elif name in FAR_NODES:
+        serve_far_away(bench, as_stored.cluster(nodes=FAR_NODES[name]), path.stem)
     elif name.startswith(f"{flux_repository.FOLDER}/"):
         flux_repository.write(path.parent)
     elif name.startswith(f"{helm_release.FOLDER}/"):
@@ -137,7 +154,7 @@ def make(bench: Bench, name: str) -> None:  # noqa: C901 - one branch for each k
     elif name == "snapshot.json":
         bench.run(SNAPSHOT)
     elif name == "kubeconfig":
-        serve(bench, five_thousand())
+        serve(bench, as_stored.cluster(nodes=5000, pods_per_node=10))
 
 
 LARGEST = "5,000 nodes, 50,000 pods"
@@ -244,6 +261,52 @@ def platform_rows() -> Iterator[Row]:
     )
 
 
+def live_rows() -> Iterator[Row]:
+    """Yield the rows that read from an API server. The first ask outside a shell and in it."""
+    pod, followed = as_stored.PENDING_POD, "--kubeconfig followed.far"
+    new_image = "kubectl set image deploy/app-0 -n team-0 app=registry.example/app-0:2.0"
+    for name, work, command in (
+        ("diagnosis", "`why` for one pod", f"kschedx why {pod} {followed} --no-fixes"),
+        ("why", "`why` for one pod, with fixes", f"kschedx why {pod} {followed}"),
+        ("try", "`try kubectl set image` for five replicas", f"kschedx try {followed} {new_image}"),
+        ("preempt", "`preempt` for one pod", f"kschedx preempt {pod} {followed}"),
+    ):
+        in_shell = f"kschedx shell {followed}{IN_SHELL}{command}"
+        yield Row(f"live-shell-{name}", work, command, beside=in_shell, against="in a shell")
+    yield Row(
+        "live-largest",
+        f"`why` for one pod: {LARGEST}, nearby",
+        f"kschedx why {pod} --kubeconfig kubeconfig",
+        AtMost(ratio=1.3, megabytes=500),
+        beside="kubectl get --raw /api/v1/pods --kubeconfig kubeconfig",
+        against="`kubectl get --raw` for the pods alone",
+    )
+    for name, installed in (("plain", ""), ("add-ons", ", all known add-ons")):
+        yield Row(
+            f"live-far-{name}",
+            f"`why` for one pod: 100 nodes{installed}, 100 ms away",
+            f"kschedx why {pod} --kubeconfig {name}.far",
+            beside=f"kschedx why {pod} --kubeconfig {name}.near",
+            against="the same without a delay",
+        )
+    yield Row(
+        "live-dry-run",
+        "`try --dry-run=server` for 50 objects: 100 nodes, 100 ms away",
+        "kschedx try --dry-run=server --kubeconfig plain.far kubectl apply -f fifty.json",
+        AtMost(ratio=2),
+        beside="kschedx try --kubeconfig plain.far kubectl apply -f fifty.json",
+        against="the same without that option",
+    )
+    yield Row(
+        "live-helm",
+        "`try helm upgrade` for a small release: 10 nodes, nearby",
+        helm_release.TRY,
+        AtMost(ratio=1.3),
+        beside=helm_release.BY_HAND,
+        against="Helm's own commands, and `check` of their output",
+    )
+
+
 ROWS = (
     Row("version", "`kschedx --version`", "kschedx --version"),
     Row("help", "`kschedx --help`", "kschedx --help"),
@@ -270,32 +333,6 @@ ROWS = (
             against=READING,
         )
         for nodes in (100, 5000)
-    ),
-    Row(
-        "why-live",
-        f"`why` for one pod of a live cluster: {LARGEST}",
-        "kschedx why pending-1 --kubeconfig kubeconfig",
-        AtMost(ratio=1.3, megabytes=500),
-        beside="kubectl get --raw /api/v1/pods --kubeconfig kubeconfig",
-        against="`kubectl get --raw` for the pods alone",
-    ),
-    *(
-        Row(
-            f"why-far-{name}",
-            f"`why` for one pod of a live cluster that is 100 ms away: 100 nodes{installed}",
-            f"kschedx why pending-1 --kubeconfig {name}.far",
-            beside=f"kschedx why pending-1 --kubeconfig {name}.near",
-            against="the same without a delay",
-        )
-        for name, installed in (("plain", ""), ("add-ons", ", all known add-ons"))
-    ),
-    Row(
-        "try-dry-run",
-        "`try --dry-run=server` for 50 objects, in a live cluster that is 100 ms away",
-        "kschedx try --dry-run=server --kubeconfig plain.far kubectl apply -f fifty.json",
-        AtMost(ratio=2),
-        beside="kschedx try --kubeconfig plain.far kubectl apply -f fifty.json",
-        against="the same without the dry run",
     ),
     Row(
         "why-yaml",
@@ -525,14 +562,7 @@ ROWS = (
         beside=flux_repository.FROM_PIPE,
         against="rendering only that release, and `check` of it",
     ),
-    Row(
-        "try-helm",
-        "`try helm upgrade` for a small release: 10 live nodes",
-        helm_release.TRY,
-        AtMost(ratio=1.3),
-        beside=helm_release.BY_HAND,
-        against="Helm's own commands, and `check` of their output",
-    ),
+    *live_rows(),
     *platform_rows(),
     *everyday_rows(),
     *(

@@ -1,12 +1,15 @@
-"""Asks the commands that do not end by themselves for one answer, and then ends them."""
+"""Runs the commands that do not end by themselves, and ends them when they have answered."""
 
 from __future__ import annotations
 
 import json
 import os
 import signal
-from collections.abc import Callable, Mapping
-from subprocess import Popen
+import sys
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import contextmanager
+from pathlib import Path
+from subprocess import PIPE, Popen
 
 
 def watch_once(process: Popen[bytes]) -> None:
@@ -36,6 +39,16 @@ def call_pending(process: Popen[bytes]) -> None:
     if b"are Pending" not in answer:  # the time of an error is no result
         os.kill(process.pid, signal.SIGKILL)
     process.stdin.close()
+
+
+@contextmanager
+def open_shell(arguments: Sequence[str], folder: Path) -> Iterator[Mapping[str, str] | None]:
+    """Keep `kschedx shell` open, and yield the environment in it; None if it does not start."""
+    wait = "import json, os; print(json.dumps(dict(os.environ)), flush=True); os.read(0, 1)"
+    command = [*arguments, "--quiet", "--", sys.executable, "-c", wait]
+    with Popen(command, cwd=folder, stdin=PIPE, stdout=PIPE) as process:
+        assert process.stdout is not None
+        yield json.loads(process.stdout.readline() or "null")
 
 
 SERVERS: Mapping[str, Callable[[Popen[bytes]], None]] = {"watch": watch_once, "mcp": call_pending}

@@ -31,7 +31,13 @@ def tables(results: Results) -> dict[str, str]:
     """Return the tables by name. A table without rows is an empty text."""
     measured = {row: result for row, result in results.items() if isinstance(result, Measured)}
     sizes = (f"{nodes:,} nodes" for nodes in PLATFORM_NODES)
+    in_shell = {row: result for row, result in measured.items() if row.is_beside_shell}
+    measured = {row: result for row, result in measured.items() if row not in in_shell}
     return {
+        "shell": _markdown(
+            ("question", "as a first question", "in a shell", "ratio", "peak memory", "runs"),
+            _shell(in_shell),
+        ),
         "everyday": _markdown(
             ("question", *sizes, "times as long", "peak memory", "runs"), _everyday(measured)
         ),
@@ -45,6 +51,15 @@ def tables(results: Results) -> dict[str, str]:
         ),
         "failures": _markdown(("not measured", "reason"), _failures(results)),
     }
+
+
+def _shell(measured: Mapping[Row, Measured]) -> Iterator[Cells]:
+    for row, result in measured.items():
+        first, further = result.used, result.beside
+        in_shell = ("", "")
+        if isinstance(further, Used):
+            in_shell = _time(further.seconds), f"{further.seconds / first.seconds:.2f}"
+        yield row.title, _time(first.seconds), *in_shell, _memory(row, first), str(result.runs)
 
 
 def _everyday(measured: Mapping[Row, Measured]) -> Iterator[Cells]:

@@ -6,8 +6,9 @@ from pathlib import Path
 
 import pytest
 
-from benchmarks.bench import TERMINAL, Bench, NotMeasuredError, Used
-from benchmarks.page import page
+from benchmarks.bench import IN_SHELL, TERMINAL, Bench, NotMeasuredError, Used
+from benchmarks.clusters import as_stored
+from benchmarks.page import page, with_live_section
 from benchmarks.rows import ROWS, Row
 from benchmarks.tables import Measured, tables
 
@@ -63,6 +64,50 @@ def test_the_time_of_a_command_stands_once_on_the_page() -> None:
 
     assert {text.count(f" {used[row.command].seconds}.0 s") for row in ROWS if not row.nodes} == {1}
     assert "| Would we survive the loss of this zone? (without fixes) " in text
+
+
+def test_the_time_in_a_shell_stands_beside_that_of_a_first_question() -> None:
+    (row,) = (row for row in ROWS if row.name == "live-shell-why")
+
+    by_name = tables({row: Measured(Used(4, 3, 100), beside=Used(1, 0.1, 20))})
+
+    cells = [cell.strip() for cell in by_name.pop("shell").splitlines()[-1].split("|")]
+    assert cells[2:6] == ["4.0 s", "1.0 s", "0.25", "100 MB"]
+    assert not any(by_name.values())
+
+
+def test_the_live_rows_rewrite_only_their_part_of_the_page() -> None:
+    old = {row: Measured(Used(1, 1, 100), beside=Used(2, 2, 100)) for row in ROWS}
+    new = {row: Measured(Used(7, 7, 100), beside=Used(3, 3, 100)) for row in ROWS}
+    new_if_live = {row: (new if row.is_live else old)[row] for row in ROWS}
+
+    text = with_live_section(page(old, load=0), new, load=0)
+
+    assert text == page(new_if_live, load=0) != page(old, load=0)
+
+
+def test_commands_share_one_shell_until_the_servers_end(tmp_path: Path) -> None:
+    bench = Bench(tmp_path, lambda bench, word: None)
+    (tmp_path / "shell").write_text(
+        'echo opened >>log; shift 2; PLACE=inside "$@"; echo ended >>log'
+    )
+    command = "sh -c 'echo ${PLACE:-outside} >>log'"
+
+    with bench.servers:
+        for each in (f"sh shell{IN_SHELL}{command}", command, f"sh shell{IN_SHELL}{command}"):
+            bench.run(each)
+        with pytest.raises(NotMeasuredError, match="did not start"):
+            bench.run(f"false{IN_SHELL}{command}")
+
+    assert (tmp_path / "log").read_text() == "opened\ninside\noutside\ninside\nended\n"
+
+
+def test_the_live_cluster_has_what_makes_real_ones_large() -> None:
+    items = list(as_stored.cluster(nodes=3))
+
+    assert all(item["metadata"]["managedFields"] for item in items)
+    assert [len(item["status"]["images"]) for item in items if item["kind"] == "Node"] == [40] * 3
+    assert {item["spec"]["replicas"] for item in items if item["kind"] == "ReplicaSet"} == {0, 1, 5}
 
 
 def test_a_command_in_a_terminal_is_measured_until_its_first_line(tmp_path: Path) -> None:
