@@ -17,11 +17,11 @@ VARIABLE = "KSCHEDX_SHELL"
 PROGRAM = (
     kschedx.__version__,
     kschedx.__file__,
-    os.stat(os.path.dirname(kschedx.__path__[0])).st_mtime_ns,  # noqa: PTH116, PTH120 - loads faster
+    os.stat(kschedx.__file__).st_mtime_ns,  # noqa: PTH116 - pathlib loads slowly
     sys.version,
     sys.getfilesystemencoding(),
 )
-"""What a client and a server must have in common. An installation changes the folder's time."""
+"""What a client and a server must have in common. An installation changes the file's time."""
 _GREETING_SECONDS = 2.0
 """How long a command waits for a server that is busy reading, before it runs by itself."""
 _LONG_RUNNING = frozenset(("shell", "watch", "mcp"))

@@ -85,6 +85,8 @@ class Follower:
         self._forgotten: set[int] = set()
         """The lists that were forgotten while their watches still run."""
         self._lock = Lock()
+        self.kinds_not_served: set[str] = set()
+        """The kinds that have got a 404. They cost no further request until discovery has them."""
         self.feed = feed_for(self.apply)
 
     @property

@@ -216,6 +216,7 @@ class Lister(RetryingReader):
         """A `follower` has lists in memory, which then cost no request, and gets the others."""
         super().__init__(transport, sleep)
         self._follower = follower
+        self._not_served = follower.kinds_not_served if follower else set()
         self._progress = progress
         self._listener = listener
         self._version: str | None = None
@@ -312,6 +313,17 @@ class Lister(RetryingReader):
         """Return whether discovery has shown that a custom kind is not installed."""
         return kind.is_custom and self.served is not None and not self.served.versions(kind)
 
+    def _versions_that_may_exist(self, kind: Kind, newest: str) -> list[str] | None:
+        """Return the versions in which the server may serve a kind; None without discovery."""
+        if self.served is None:
+            return None
+        served = self.served.versions(kind)
+        if kind.is_custom or (served and kind.type_or_deferred in _OPTIONAL_KINDS):
+            return served
+        # Discovery leaves out the core group, so a built-in kind is tried once all the same.
+        has_failed = kind.groups[0] and kind.name in self._not_served
+        return [] if has_failed and not served else [*served, newest]
+
     def read(self, kind: Kind, name: str = "", *, namespace: str = "") -> ListResult:
         """List all objects of a kind, or only those with this name or in this namespace.
 
@@ -320,11 +332,7 @@ class Lister(RetryingReader):
         reason = NOT_SERVED
         is_optional = kind.type_or_deferred in _OPTIONAL_KINDS
         versions = _VERSIONS.get(kind.groups[0], (kind.version,))
-        if self.served is not None:
-            served = self.served.versions(kind)
-            # Discovery leaves out the core group, so a built-in kind is always tried once.
-            if not (kind.is_custom or (is_optional and served)):
-                served.append(versions[0])
+        if (served := self._versions_that_may_exist(kind, versions[0])) is not None:
             versions = tuple(version for version in versions if version in served)
             if served and not versions:
                 others = ", ".join(served)[:60]
@@ -337,6 +345,8 @@ class Lister(RetryingReader):
                 reason = str(error)
                 if reason == FORBIDDEN:
                     break
+                if reason == NOT_SERVED:
+                    self._not_served.add(kind.name)
             except KschedxError as error:
                 if (
                     kind.type_or_deferred in ESSENTIAL_KINDS

@@ -22,6 +22,7 @@ from kschedx.model.api.other_object import OtherObject
 from kschedx.model.api.pod import Pod
 from kschedx.model.snapshot import kinds
 from kschedx.model.snapshot.snapshot import Snapshot
+from tests.input.live.listing_server import ListingServer
 from tests.input.live.plugins import API, answer
 from tests.input.live.watched_cluster import WatchedCluster, event_line, wait_until, watched_cluster
 from tests.replay.simulate.clusters import deployment, node, pod
@@ -327,3 +328,18 @@ def test_a_rejected_watch_makes_the_plugin_run_again(cluster, tmp_path):
                 statuses.append(stream.status)
 
     assert statuses == [401, 200]
+
+
+def test_kind_that_is_not_served_is_asked_for_again_only_when_discovery_has_it():
+    kind = kinds.BY_NAME["DeviceTaintRule"]
+    follower = Follower(partial(Watches, None))
+
+    def requests(*items):
+        server = ListingServer(items, failures={(kind.groups[0], kind.plural): 404})
+        lister = Lister(server, follower=follower)
+        lister.begin()
+        assert lister.read(kind).objects == {}
+        return sum(kind.plural in path for path in server.asked)
+
+    rule = {"apiVersion": "resource.k8s.io/v1", "kind": kind.name, "metadata": {"name": "a"}}
+    assert [requests(), requests(), requests(rule)] == [1, 0, 1]
