@@ -47,8 +47,9 @@ def hand_over() -> None:
         # Under sudo, the server would be that of another user.
         if not hasattr(os, "fork") or os.stat(path).st_uid != os.geteuid():  # noqa: PTH116
             return
+        is_unbuffered = getattr(sys.stdout, "write_through", False)  # as with PYTHONUNBUFFERED
         formats = [
-            (stream.encoding, stream.errors, stream.line_buffering or stream.write_through)
+            (stream.encoding, stream.errors, stream.line_buffering or is_unbuffered)
             for stream in streams
         ]
         request = (sys.argv, dict(os.environ), os.getcwd(), mask, formats)  # noqa: PTH109

@@ -107,8 +107,8 @@ def run_command(
 def _become_caller(client: socket.socket) -> None:
     """Take over the client's streams, arguments, environment and folder."""
     signal.signal(signal.SIGINT, signal.default_int_handler)
-    for number in (signal.SIGTERM, signal.SIGHUP, signal.SIGQUIT):
-        signal.signal(number, signal.SIG_DFL)
+    for ending in (signal.SIGTERM, signal.SIGHUP, signal.SIGQUIT):
+        signal.signal(ending, signal.SIG_DFL)
     client.sendall(marshal.dumps((os.getpid(), PROGRAM)))
     _, descriptors, _, _ = socket.recv_fds(client, 1, 3)
     with client.makefile("rb") as request:

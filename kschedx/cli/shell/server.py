@@ -120,6 +120,7 @@ class Server:
                     for command in self._commands.values():
                         with suppress(OSError):  # it has just ended
                             os.killpg(command.pid, signal.SIGCONT)  # one that Ctrl-Z has stopped
+        raise AssertionError("the server's process ends with its block")
 
     def _serve(self, listener: socket.socket) -> None:
         garbage_collection.keep_for_forks()
@@ -148,7 +149,8 @@ class Server:
             pid = os.fork()
             if pid == 0:
                 with as_background_process():
-                    for inherited in (listener, pipe, self._relay.pipe, *self._commands):
+                    listener.close()
+                    for inherited in (pipe, self._relay.pipe, *self._commands):
                         inherited.close()
                     idle = self._idle if self._has_fresh_connections else None
                     run_command(client, far_end, self._follower, self._reader, idle)

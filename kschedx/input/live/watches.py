@@ -131,11 +131,15 @@ class _Watch:
         if stream := self._stream:
             stream.interrupt()
 
+    def _is_over(self) -> bool:
+        """Return whether the watch has been stopped, which another thread may do at any time."""
+        return self.end is not None
+
     @property
     def is_lost(self) -> bool:
         age = time.time() - self._confirmed[0]
         has_slept = abs(age - (time.monotonic() - self._confirmed[1])) > _SLEEP_SECONDS
-        return self.end is not None or age > MAX_AGE_SECONDS or has_slept
+        return self._is_over() or age > MAX_AGE_SECONDS or has_slept
 
     @property
     def lines_when_idle(self) -> int | None:
@@ -147,8 +151,8 @@ class _Watch:
 
     def _watch_for(self, seconds: int) -> _End:
         """Send one request, and deliver its changes until it ends."""
-        if self.end is not None:
-            return self.end
+        if self._is_over():
+            return _End.LOST
         began = time.time(), time.monotonic()
         try:
             stream = self._cluster.watch(self._url(seconds), seconds + _LATE_SECONDS)
@@ -157,11 +161,11 @@ class _Watch:
                 if stream.status != HTTPStatus.OK:
                     return _End.REFUSED if stream.status in _REFUSALS else _End.LOST
                 self._stream = stream
-                if self.end is not None:  # `stop` has found no stream to interrupt
+                if self._is_over():  # `stop` has found no stream to interrupt
                     return _End.LOST
                 if seconds == WATCH_SECONDS:
                     self._quiet_from = time.monotonic() + _REPLAY_SECONDS
-                if not all(self.end is None and self._take(line) for line in stream):
+                if not all(not self._is_over() and self._take(line) for line in stream):
                     return _End.LOST
         except NoAnswerError:
             return _End.CUT
