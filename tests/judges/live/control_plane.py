@@ -245,6 +245,15 @@ class ControlPlane:
             process.kill()
             process.wait()
 
+    def restart_api_server(self) -> None:
+        """Kill the API server, and wait until a new one is ready on the same port."""
+        old = self._processes[1]
+        old.kill()
+        old.wait()
+        self._run("kube-apiserver", *old.args[1:])
+        self._processes[1] = self._processes.pop()
+        self._await_ready()
+
     def _run(self, name: str, *arguments: str) -> None:
         with (self._folder / f"{name}.log").open("wb") as log:
             self._processes.append(
