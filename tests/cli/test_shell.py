@@ -12,10 +12,16 @@ import termios
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager, suppress
 from pathlib import Path
+from unittest import mock
 
 import pytest
 
+from kschedx.cli.arguments.options import Display, Sources
 from kschedx.cli.main import run
+from kschedx.cli.shell import server
+from kschedx.cli.sources.live_cluster import LiveCluster
+from kschedx.cli.sources.needs import Needs
+from kschedx.input.live.watches import Watches
 from tests.cli.shell_session import (
     KSCHEDX,
     Session,
@@ -303,6 +309,24 @@ def test_a_new_token_of_a_plugin_uses_the_follower_only_for_the_same_user(cluste
 
     assert same == other
     assert (same.code, shell.process.returncode) == (0, 7)
+
+
+def test_lists_of_one_user_are_not_kept_for_the_next(cluster, tmp_path):
+    token = tmp_path / "token"
+    kubeconfig = cluster.write_kubeconfig(tmp_path / "kubeconfig", {"tokenFile": str(token)})
+    live = LiveCluster(Sources(kubeconfig=kubeconfig))
+    relay = mock.patch.object(server, "Relay", Watches)  # no fork in the process of the tests
+    token.write_text("alice-1")
+    with relay, mock.patch.object(server, "load_program"):
+        following = server.Server(live, Needs())
+
+    for text, lists in ("alice-1", 1), ("alice-2", 0), ("bob-1", 1):
+        token.write_text(text)
+        live.access._login.invalidate()
+        with lists_pods(cluster, lists):
+            following.read(Display(quiet=True))
+    live.follower.forget()
+    live.follower.catch_up()
 
 
 def test_commands_run_as_usual_after_the_follower_was_killed(cluster, kubeconfig, tmp_path):

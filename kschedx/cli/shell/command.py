@@ -36,7 +36,7 @@ class Reader(NamedTuple):
 
     identity: Identity
     user: UserInfo | None
-    """The user whom the server saw, if a plugin gives the credentials, which differ each time."""
+    """The user whom the server saw, if the token changes, as that of a plugin may each time."""
 
     def is_user_of(self, cluster: ClusterConnection) -> bool:
         """Return whether a connection would read the same."""

@@ -86,13 +86,15 @@ class Server:
     def read(self, display: Display) -> Snapshot:
         """Read what is not followed yet, and follow it. Raises KschedxError."""
         self._read_at = time.monotonic()
-        self._reader = None
-        snapshot = self._cluster.read(display, self._needs)
         with closing(self._cluster.access.connect()) as connection:
-            has_plugin = self._cluster.access.resolved_context.user.exec is not None
+            user = self._cluster.access.resolved_context.user
+            is_renewed = user.exec is not None or bool(user.token_file)
+            if self._reader is not None and not self._reader.is_user_of(connection):
+                self._follower.forget()
             self._reader = Reader(
-                connection.identity(), who_am_i(connection) if has_plugin else None
+                connection.identity(), who_am_i(connection) if is_renewed else None
             )
+        snapshot = self._cluster.read(display, self._needs)
         self._follower.catch_up()
         self._list_count = len(self._follower.numbers)
         index_cluster(snapshot)
@@ -177,7 +179,7 @@ class Server:
             self._open_connections()  # the next command of a script may come at once
 
     def _read_if_due(self) -> None:
-        has_lost_list = len(self._follower.numbers) < self._list_count or self._reader is None
+        has_lost_list = len(self._follower.numbers) < self._list_count
         seconds = _RECOVERY_SECONDS if has_lost_list else _REREAD_SECONDS
         if not self._commands and time.monotonic() - self._read_at > seconds:
             with suppress(KschedxError):  # a command reports that itself
