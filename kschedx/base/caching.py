@@ -69,6 +69,13 @@ def cached_for_recent[K, V](build: Callable[[K], V], size: int) -> Callable[[K],
     return cached
 
 
+def shallow_copy[T](original: T) -> T:
+    """Copy an object that has all its attributes in `__dict__`, faster than `copy.copy` does."""
+    duplicate = object.__new__(type(original))
+    duplicate.__dict__ = original.__dict__.copy()
+    return duplicate
+
+
 class LazyDict[K, V](dict[K, V]):
     """A dict that computes and keeps a missing value when it is indexed."""
 

@@ -11,6 +11,7 @@ from __future__ import annotations
 import math
 from collections.abc import Iterable
 from functools import cached_property
+from typing import Final
 
 from kschedx.model.api.node import Node
 from kschedx.model.api.quantity import PODS, scheduler_amount
@@ -21,6 +22,9 @@ from kschedx.model.cluster.scheduling.affinity import AffinityTerms
 from kschedx.model.cluster.scheduling.host_ports import HostPort
 from kschedx.model.cluster.views.pod_view import PodView
 from kschedx.model.cluster.workloads.ownership import ends_by_itself, is_one_per_node
+
+_MAX_CACHED_NOMINEES: Final = 4
+"""For how many pods a view keeps the result of `with_nominated_pod`."""
 
 
 class NodeView:
@@ -178,15 +182,30 @@ class NodeView:
         """Return a view of this node with one more pod."""
         return self._with_pods((*self.pods, pod), (pod,), ())
 
+    def with_nominated_pod(self, pod: PodView) -> NodeView:
+        """Like `with_pod`, but cached, as the filters of each waiting pod add the same nominee."""
+        views = self._with_nominee_cache
+        if pod not in views:
+            if len(views) == _MAX_CACHED_NOMINEES:
+                views.clear()
+            views[pod] = self.with_pod(pod)
+        return views[pod]
+
+    @cached_property
+    def _with_nominee_cache(self) -> dict[PodView, NodeView]:
+        return {}
+
     def without_pods(self, pods: Iterable[PodView]) -> NodeView:
         """Return a view of this node without these pods. Pods that are not on it are ignored."""
-        keys_on_node = {pod.key for pod in self.pods}
-        removed = tuple([pod for pod in pods if pod.key in keys_on_node])
-        if not removed:
+        pods = tuple(pods)
+        keys = {pod.key for pod in pods}
+        remaining = tuple([pod for pod in self.pods if pod.key not in keys])
+        if len(remaining) == len(self.pods):
             return self
-        removed_keys = {pod.key for pod in removed}
-        remaining = tuple([pod for pod in self.pods if pod.key not in removed_keys])
-        return self._with_pods(remaining, (), removed)
+        if len(keys) > 1:  # some of them may not be on the node
+            keys_on_node = {pod.key for pod in self.pods}
+            pods = tuple([pod for pod in pods if pod.key in keys_on_node])
+        return self._with_pods(remaining, (), pods)
 
     def without_lower_priority(self, priority: int) -> tuple[NodeView, tuple[PodView, ...]]:
         """Return a view without the pods below this priority, and the pods that were removed.
@@ -232,7 +251,7 @@ class NodeView:
         for name in old_cache.keys() & ("allocatable", "image_names"):
             new_cache[name] = old_cache[name]
         # After a removal, computing the ports anew could differ from upstream: see `_ports_after`.
-        if "host_ports" in old_cache or any(pod.host_ports for pod in removed):
+        if "host_ports" in old_cache or (removed and any(pod.host_ports for pod in removed)):
             new_cache["host_ports"] = self._ports_after(added, removed)
         if "requested" in old_cache:
             total = dict(old_cache["requested"])

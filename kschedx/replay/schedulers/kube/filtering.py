@@ -12,11 +12,11 @@ scheduler checks no node, and so does not show which nodes would reject the pod 
 
 from __future__ import annotations
 
-import copy
 from collections import defaultdict
 from collections.abc import Collection, Hashable, Iterable, Mapping
 from typing import TYPE_CHECKING, Any
 
+from kschedx.base.caching import shallow_copy
 from kschedx.base.record import replace
 from kschedx.base.work import Units, charge_work
 from kschedx.model.api.quantity import PODS, wrap_int64
@@ -94,7 +94,7 @@ class Filters(PluginRules):
         fit_state = states.get(NodeResourcesFit.name)
         self._requests: _Requests = fit_state.amounts if fit_state else ()
         self._served = tuple(served)
-        self.nominated_pods_by_node = self._nominated_pods(cluster)
+        self.nominated_pods_by_node = self.nominated_pods_for(pod, cluster)
 
     def _pre_filter(self, cluster: ClusterView) -> PluginResult | None:
         """Run the PreFilter plugins in order. Return the verdict that rejects all nodes, if any.
@@ -252,7 +252,7 @@ class Filters(PluginRules):
 
     def leading_node_filters(self) -> Filters:
         """Return a copy that has only the leading filters that read just the pod and one node."""
-        leading = copy.copy(self)
+        leading = shallow_copy(self)
         leading._use(self.leading_node_plugins(), adjusting=())
         return leading
 
@@ -274,10 +274,10 @@ class Filters(PluginRules):
             groups[tuple(key)].append(node)
         return groups.values()
 
-    def _nominated_pods(self, cluster: ClusterView) -> PodsByNode:
+    def nominated_pods_for(self, pod: PodView, cluster: ClusterView) -> PodsByNode:
         # A pod with a scheduling gate counts as nominated only from 1.37 on.
         gated = self.profile.release.minor >= 37
-        return cluster.nominated_pods.competitors_of(self.pod, self._served, gated=gated)
+        return cluster.nominated_pods.competitors_of(pod, self._served, gated=gated)
 
 
 def _shortfalls(

@@ -12,7 +12,6 @@ pods may lift. With `every=False`, `Filters.trace` stops at the first filter tha
 
 from __future__ import annotations
 
-import copy
 from collections import Counter
 from collections.abc import Callable, Collection, Hashable, Iterable, Mapping, Sequence
 from collections.abc import Set as AbstractSet
@@ -20,6 +19,7 @@ from functools import lru_cache
 from itertools import filterfalse
 from typing import Final
 
+from kschedx.base.caching import shallow_copy
 from kschedx.base.overlay import changed_keys, changed_keys_in_any_order, values_for
 from kschedx.base.record import Record
 from kschedx.base.work import Units, charge_work
@@ -156,22 +156,16 @@ class FilterResultCache:
         cycle fails.
         """
         differing = changes.names
+        renominated = self._update_nominated_pods(pod, cluster)
+        if not (differing or renominated):
+            self.nodes = cluster.nodes
+            return
         # A rejection for taints, cordon or labels holds while the Node object stays the same.
         still_rejecting = self._ruled_out & changes.with_same_object
-        old_nominated = self.filters.nominated_pods_by_node
-        if old_nominated or cluster.nominated_pods:
+        if renominated:
             # Filters count the pods nominated to a node, so a new nomination changes the node too.
-            self.filters = self.filters.reuse_for(pod, cluster)
-            new_nominated = self.filters.nominated_pods_by_node
-            with_other_nominations = [
-                name
-                for name in {**old_nominated, **new_nominated}
-                if old_nominated.get(name) != new_nominated.get(name)
-            ]
-            still_rejecting |= self._ruled_out.intersection(with_other_nominations).difference(
-                differing
-            )
-            differing = dict.fromkeys([*differing, *with_other_nominations])
+            still_rejecting |= self._ruled_out.intersection(renominated).difference(differing)
+            differing = dict.fromkeys([*differing, *renominated])
         charge_work(Units.NODE_OR_POD_PASSED * len(differing))
 
         self.nodes = cluster.nodes
@@ -195,6 +189,17 @@ class FilterResultCache:
             elif outcome is FilterResult.UNSCHEDULABLE:
                 # The node rejects the pod as before, but it may have other pods to evict now.
                 self.preemption_decisions = {}
+
+    def _update_nominated_pods(self, pod: PodView, cluster: ClusterView) -> list[str]:
+        """Give the filters the present nominated pods, and return the nodes where they differ."""
+        old = self.filters.nominated_pods_by_node
+        if not (old or cluster.nominated_pods):
+            return []
+        new = self.filters.nominated_pods_for(pod, cluster)
+        if new is old or new == old:
+            return []
+        self.filters = self.filters.reuse_for(pod, cluster)
+        return [name for name in {**old, **new} if old.get(name) != new.get(name)]
 
     def _rule_out_groups(self, names: Sequence[str], cluster: ClusterView) -> list[str]:
         """Record the rejections of changed nodes for their taints or labels, and return the others.
@@ -229,13 +234,15 @@ class FilterResultCache:
         cache = self._by_view
         if len(cache) > MAX_CACHED_VIEWS + len(self.nodes):
             cache.clear()
-        cache_keys = {
-            node: (node, *nominated[node.name]) if node.name in nominated else node
-            for node in nodes
-        }
-        uncached = [node for node in nodes if cache_keys[node] not in cache]
-        results = {node: self._run_filters(node) for node in uncached}
-        if self._prepare is not None:
+        cache_keys: dict[NodeView, Hashable] = {}
+        results: dict[NodeView, _Rejection] = {}
+        for node in nodes:
+            key = cache_keys[node] = (
+                (node, *nominated[node.name]) if node.name in nominated else node
+            )
+            if key not in cache:
+                results[node] = self._run_filters(node)
+        if results and self._prepare is not None:
             # The state of `self.filters` is outdated, except for the leading filters that read only
             # the pod and one node. Unless one of those has rejected a node, use fresh filters.
             unsettled = [
@@ -271,7 +278,7 @@ class FilterResultCache:
         The returned copy serves one decision, and its `outcomes` are complete only if no node fits.
         Raises CycleError if the scheduling cycle fails.
         """
-        complete = copy.copy(self)
+        complete = shallow_copy(self)
         complete.filters = filters
         complete.dry_runs = self._dry_runs_by_state(filters.key())
         complete.fitting_nodes = set()

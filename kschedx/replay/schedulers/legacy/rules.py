@@ -68,12 +68,12 @@ class PredicateRules(PluginRules):
         )
         self.configured_plugins = tuple(predicate.name for predicate in predicates)
         self._served = tuple(served)
-        self.nominated_pods_by_node = self._nominated_pods(cluster)
+        self.nominated_pods_by_node = self.nominated_pods_for(pod, cluster)
 
-    def _nominated_pods(self, cluster: ClusterView) -> PodsByNode:
-        """Return the nominated pods whose room this pod must leave free, by node name."""
+    def nominated_pods_for(self, pod: PodView, cluster: ClusterView) -> PodsByNode:
+        """Return the nominated pods whose room `pod` must leave free, by node name."""
         # 1.11 does not know scheduling gates, so gated pods count too.
-        return cluster.nominated_pods.competitors_of(self.pod, self._served, gated=True)
+        return cluster.nominated_pods.competitors_of(pod, self._served, gated=True)
 
     @property
     def failure(self) -> PluginResult | None:

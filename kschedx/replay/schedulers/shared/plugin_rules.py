@@ -15,11 +15,11 @@ pkg/scheduler/core/generic_scheduler.go (v1.11.10), podFitsOnNode.
 Differences: all plugins can run, not only those up to the first rejection.
 """
 
-import copy
 from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress
 from typing import Any, Self
 
+from kschedx.base.caching import shallow_copy
 from kschedx.base.work import Units, charge_work
 from kschedx.model.cluster.views.cluster_view import ClusterView
 from kschedx.model.cluster.views.node_view import NodeView
@@ -118,19 +118,21 @@ class PluginRules(Rules):
         if not nominated:
             return None
         for other in nominated:
-            node = node.with_pod(other)
+            node = node.with_nominated_pod(other)
             states = self.states_after(states, node, added=(other,))
         return node, states
 
     def reuse_for(self, pod: PodView, cluster: ClusterView) -> Self:
         """Return a copy for an equivalent pod, such as another replica, without preparing again."""
-        rules = copy.copy(self)
+        rules = shallow_copy(self)
         rules.pod = pod
-        rules.nominated_pods_by_node = rules._nominated_pods(cluster)
+        rules.nominated_pods_by_node = self.nominated_pods_for(pod, cluster)
         return rules
 
-    def _nominated_pods(self, cluster: ClusterView) -> Mapping[str, Sequence[PodView]]:
-        """Return the nominated pods whose room this pod must leave free, by node name."""
+    def nominated_pods_for(
+        self, pod: PodView, cluster: ClusterView
+    ) -> Mapping[str, Sequence[PodView]]:
+        """Return the nominated pods whose room `pod` must leave free, by node name."""
         raise NotImplementedError
 
     def trace(
