@@ -11,6 +11,7 @@ The `World` is the state of the simulation, and a `LivePod` is a pod in it.
 from collections.abc import Callable
 from typing import Final
 
+from kschedx.base.caching import cached_for_last
 from kschedx.base.record import Record, field, replace
 from kschedx.base.words import noun_and_names
 from kschedx.changes.deploy.device_claims import doubts_about_device_claim
@@ -509,7 +510,7 @@ class SimulationWriter(Record):
         world = self._world
         is_quota = isinstance(item, ResourceQuota)
         resting = world.resting.offer_written_quota(item.namespace) if is_quota else ()
-        for workload in workloads_with_uncreated_pods(world.initial.snapshot):
+        for workload in _lacking_pods_at_start(world.initial.snapshot):
             owner = Owner.of(workload)
             if owner in world.store.workloads and _affects_admission_of(item, workload):
                 world.watched.add(world.store.top_owner(owner))
@@ -517,6 +518,10 @@ class SimulationWriter(Record):
                     world.new_workloads.add(owner)  # otherwise, a Job only replaces lost pods
                 if owner not in resting:
                     world.dirty[owner] = None  # `dirty` is the set of the workloads to sync
+
+
+_lacking_pods_at_start: Final = cached_for_last(workloads_with_uncreated_pods)
+"""A chart writes dozens of objects in each order of events, and each write needs this list."""
 
 
 def put_node_action(node: Node, old: Object | None) -> PutNode:

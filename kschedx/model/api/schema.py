@@ -49,11 +49,11 @@ class Schema(Record, dict=True):
                 return f"exists only up to Kubernetes 1.{bound}"
         return ""
 
-    @property
+    @cached_property
     def is_list(self) -> bool:
         return self.type.startswith("[]")
 
-    @property
+    @cached_property
     def is_map(self) -> bool:
         return self.type.startswith("{}")
 

@@ -7,9 +7,11 @@ too, of which some are bound only when a pod uses them. And a chart may define a
 import gzip
 import json
 from base64 import b64encode
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
+from functools import partial
 from typing import Final
 
+from kschedx.base.caching import cached_for_recent
 from kschedx.changes.deploy.helm.revisions import ReleaseName, RevisionContent, stored_object
 from kschedx.changes.deploy.selection import kind_named
 from kschedx.changes.deploy.write_manifests import describe_full_quotas
@@ -46,12 +48,13 @@ def record_doubts(
     name = record.name
     for clause, subject in describe_full_quotas(name, cluster):
         yield Doubt(clause, subject, code=DoubtCode.MAY_BE_REFUSED)
-    if _may_be_too_large(content, chart):
+    if _may_be_too_large((content.documents, chart)):
         clause = f"{release} may exceed the 1 MiB of the {name.kind} in which Helm stores it"
         yield Doubt(clause, Uncertainty.INVALID_FIELD.of(name), code=DoubtCode.MAY_BE_REFUSED)
 
 
-def _may_be_too_large(content: RevisionContent, chart: Chart) -> bool:
+@partial(cached_for_recent, size=4)  # each simulated order of events runs the command again
+def _may_be_too_large(revision: tuple[Sequence[object], Chart]) -> bool:
     """Return whether Helm's record of a revision is near the limit of a Secret, or above it.
 
     The record has the manifests, and the chart's files in base64, without those of subcharts. Helm
@@ -59,8 +62,9 @@ def _may_be_too_large(content: RevisionContent, chart: Chart) -> bool:
 
     Upstream: Helm pkg/storage/driver/util.go encodeRelease.
     """
+    documents, chart = revision
     files = (file for path, file in chart.files.items() if not path.startswith("charts/"))
-    record = json.dumps(content.documents, default=str).encode()
+    record = json.dumps(documents, default=str).encode()
     record += b"".join(b64encode(file.content) for file in files)
     if len(record) < _MAX_RECORD_BYTES // 2:  # this saves the compression for most charts
         return False
