@@ -5,6 +5,7 @@ import pytest
 from kschedx.advice.edits.resources import LowerRequest
 from kschedx.advice.trials.request_limits import highest_request_rows
 from kschedx.base.record import replace
+from kschedx.base.work import MAX_EXTRA_WORK, charge_work
 from kschedx.model.api.pod import Pod
 from kschedx.model.cluster.scheduling.placement import HOSTNAME
 from kschedx.model.cluster.views.cluster_view import ClusterView
@@ -29,6 +30,27 @@ def test_request_that_replaces_a_default_gets_no_second_limit(cut, expected):
     )
 
     assert [row.text for row in rows] == expected
+
+
+@pytest.mark.parametrize(
+    ("cost", "trial_count", "expected"),
+    [(MAX_EXTRA_WORK // 16, 8, ["up to 1034m would fit too"]), (MAX_EXTRA_WORK // 3, 2, [])],
+)
+def test_search_for_the_limit_ends_as_soon_as_it_cannot_finish(cost, trial_count, expected):
+    stored = snapshot(node("a"), pod("wanted", requests={"cpu": "4"}))
+    cluster = ClusterView.of(stored, setup().scheduler.accounting)
+    (wanted,) = stored.all(Pod).values()
+    trials = []
+
+    def is_enough(edits):
+        trials.append(edits)
+        charge_work(cost)
+        return edits[0].after <= 1034
+
+    cut = LowerRequest("cpu", 3000, 1000, "main")
+    rows = list(highest_request_rows((cut,), is_enough, lambda _: None, wanted, cluster))
+
+    assert ([row.text for row in rows], len(trials)) == (expected, trial_count)
 
 
 def test_amount_that_would_fit_does_so_for_the_old_pods_of_on_delete_too():

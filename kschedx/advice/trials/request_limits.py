@@ -14,7 +14,7 @@ from kschedx.advice.edits.edit import Edits
 from kschedx.advice.edits.resources import LowerRequest
 from kschedx.base.record import replace
 from kschedx.base.words import join_few_names
-from kschedx.base.work import MAX_EXTRA_WORK, extra_work_limit_in_allowance
+from kschedx.base.work import MAX_EXTRA_WORK, charge_work, extra_work_limit_in_allowance, work_done
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.quantity import CPU, MEMORY, format_exact
 from kschedx.model.cluster.nodes.target_pools import TargetPools
@@ -30,6 +30,35 @@ _MAX_NODES: Final = 100
 """The most nodes from which likely amounts are computed."""
 MAX_WORK_OF_TRIAL: Final = MAX_EXTRA_WORK // 16
 """The note is not worth a search if one simulation costs more, as it may take a dozen or more."""
+
+
+class _Budget:
+    """The work for the trials of one search, which shows nothing unless it can finish."""
+
+    def __init__(self) -> None:
+        self.is_used_up = extra_work_limit_in_allowance(_SHARE_OF_WORK)
+        self.trials_needed = 0
+        """The fewest further trials with which the search can finish."""
+        self._end = work_done() + _SHARE_OF_WORK * MAX_EXTRA_WORK
+        self._costs_of_successes: list[int] = []
+        self._costs_of_failures: list[int] = []
+
+    def fails(self, trial: Callable[[], bool]) -> bool:
+        """Return whether a trial fails. It is not run if the search cannot finish anyway."""
+        # A simulation that gets stuck may end much earlier than one that completes.
+        if self._costs_of_successes and self._costs_of_failures:
+            least_cost = min(*self._costs_of_successes, *self._costs_of_failures)
+            is_hopeless = self.trials_needed * least_cost // 2 > max(self._end - work_done(), 0)
+            while is_hopeless and not self.is_used_up():
+                charge_work(least_cost)  # in place of the trials, so that no later search grows
+        if self.is_used_up():
+            return True
+        start = work_done()
+        succeeds = trial()
+        costs = self._costs_of_successes if succeeds else self._costs_of_failures
+        costs.append(work_done() - start)
+        self.trials_needed -= 1
+        return not succeeds
 
 
 def highest_request_rows(
@@ -56,10 +85,10 @@ def highest_request_rows(
     if cut.corrects_unit or cut.replaces_default:
         return
     step = _STEPS[cut.resource]
-    is_out_of_work = extra_work_limit_in_allowance(_SHARE_OF_WORK)
+    budget = _Budget()
 
     def fails(amount: int) -> bool:
-        return is_out_of_work() or not is_enough((replace(cut, after=amount), *deletions))
+        return budget.fails(lambda: is_enough((replace(cut, after=amount), *deletions)))
 
     # From here on, `low` is known to fit, and `high` is known not to.
     low = cut.after
@@ -77,8 +106,10 @@ def highest_request_rows(
     # If a guess was exact, one more step fails. Otherwise the rest of the range is searched.
     if low + step < high and not fails(low + step):
         amounts = range(low + step, high, step)
+        # Of the amounts above the first, each trial rules out at most half.
+        budget.trials_needed = len(amounts).bit_length() - 1
         low = amounts[bisect_left(amounts, x=True, lo=1, key=fails) - 1]
-    if is_out_of_work():
+    if budget.is_used_up():
         return
     above_limit = (replace(cut, after=low + step), *deletions)
     victims = _new_victims(outcome_of(edits), outcome_of(above_limit))
