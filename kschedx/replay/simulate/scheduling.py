@@ -122,16 +122,20 @@ class _FailingAttempts:
         # The queue's entry may be stale: the pod is gone, has a node, or has changed since.
         if live is None or live.node or live.view is not pod or world.is_cut_off():
             return None
-        if live.owner not in self._workloads_under_test:
+        try:
+            workload = self._workloads_under_test[live.owner]
+        except KeyError:
             workload = world.store.workload_of(live)
-            is_under_test = workload in world.watched
-            if is_under_test and world.has_races:
+            if workload not in world.watched:
+                workload = None
+            elif world.has_races:
                 return None
-            self._workloads_under_test[live.owner] = workload if is_under_test else None
-        workload = self._workloads_under_test[live.owner]
+            self._workloads_under_test[live.owner] = workload
         if workload is not None and pod.key not in world.last_failures:
             return None  # most pods under test fit at their first attempt
-        if (key := world.equivalence_key(pod)) not in self._decisions:
+        key = world.equivalence_key(pod)
+        decision = self._decisions.get(key)
+        if decision is None:
             decision = _decide(world, pod)
             if not self._only_fails(pod, decision):
                 return None
@@ -140,7 +144,7 @@ class _FailingAttempts:
         if workload is not None:
             event = SimulationEvent(world.now, _UNSCHEDULABLE, live, "", workload, self._facts[key])
             self._events[pod.key] = event
-        return self._decisions[key].rejecting_plugins
+        return decision.rejecting_plugins
 
     def _only_fails(self, pod: PodView, decision: Decision) -> bool:
         """Return whether nothing but the pod's return to the queue follows from the decision."""

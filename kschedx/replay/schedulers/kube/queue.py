@@ -40,6 +40,8 @@ from kschedx.replay.schedulers.shared.priority_queue import PriorityQueue, Sorte
 # The defaults of podInitialBackoffSeconds and podMaxBackoffSeconds.
 INITIAL_BACKOFF_SECONDS: Final = 1
 MAX_BACKOFF_SECONDS: Final = 10
+_PLUGINS_AWAITING_BINDINGS: Final = PLUGINS_BY_POD_CHANGE[PodChangeKind.ADDED]
+"""The plugins whose rejection may end when another pod gets a node."""
 
 
 class SchedulingQueue(PriorityQueue):
@@ -150,7 +152,7 @@ class SchedulingQueue(PriorityQueue):
         return [entry.pod.key for entry, _ in taken]
 
     def _note_rejection(self, pod: PodView, plugins: frozenset[str]) -> None:
-        if not plugins.isdisjoint(PLUGINS_BY_POD_CHANGE[PodChangeKind.ADDED]):
+        if not plugins.isdisjoint(_PLUGINS_AWAITING_BINDINGS):
             self._awaiting_bindings.add(pod.key)
 
     def _requeued_by(
