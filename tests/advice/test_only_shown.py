@@ -3,6 +3,8 @@
 import json
 from unittest import mock
 
+import pytest
+
 from benchmarks.clusters import large
 from benchmarks.clusters.objects import write_list
 from kschedx.replay.simulate.chance import VictimSearch
@@ -49,14 +51,15 @@ def test_no_orders_are_sampled_for_a_partial_fix_beside_a_complete_one(tmp_path)
     assert sampled.call_count == 0
 
 
-def test_reserved_nodes_are_tried_only_for_the_details(tmp_path):
+@pytest.mark.parametrize("command", ["why", "preempt"])
+def test_reserved_nodes_are_tried_only_for_the_details(tmp_path, command):
     reserved = node("n2") | {"spec": {"taints": [{"key": "team", "effect": "NoSchedule"}]}}
     objects = [node("n1"), reserved, pod("other", "2", on="n1"), pod("p", "2100m")]
 
     with counted(Experiment, "outcome") as simulated:
-        ask_about(tmp_path, objects, "why", "p")
+        ask_about(tmp_path, objects, command, "p")
         for_card = simulated.call_count
-        details = ask_about(tmp_path, objects, "why", "p", "--details").out
+        details = ask_about(tmp_path, objects, command, "p", "--details").out
 
     assert "tolerate the taint team" in details
     assert for_card < simulated.call_count - for_card

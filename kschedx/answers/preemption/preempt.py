@@ -274,6 +274,9 @@ def _search_fixes(
         priority_fix=priority_fix,
         names_victims=question.assumes_priority,
     )
+    # If waiting is enough, a search for the card alone would leave out the alternatives to it.
+    if question.for_short_screen and not search.problem.ends_by_waiting:
+        search = replace(search, only_shown=True)
     fixes = advise(search)
     # `replays` counts the edits that were tried.
     return fixes if fixes.items or fixes.replays or search.can_test_edits else Fixes()

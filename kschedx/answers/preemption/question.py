@@ -36,6 +36,8 @@ class PreemptQuestion(Record):
     priority: int | None = None
     """The priority to assume for the pod, in place of a `priority_class`."""
     all_fixes: bool = False
+    for_short_screen: bool = False
+    """Whether the report is only for the default text output, which shows few fixes."""
 
     @property
     def assumes_priority(self) -> bool:

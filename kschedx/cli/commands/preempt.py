@@ -101,6 +101,7 @@ def preempt(
         on_settled=writer.make_settled_callback(preempt_card, fix),
         priority=priority,
         all_fixes=all_fixes,
+        for_short_screen=output is PageFormat.TEXT and not (details or all_fixes or fix),
     )
     with writer.show_progress("replaying"):
         report = build_report(snapshot, question, setup)
