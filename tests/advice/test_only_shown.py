@@ -51,6 +51,16 @@ def test_no_orders_are_sampled_for_a_partial_fix_beside_a_complete_one(tmp_path)
     assert sampled.call_count == 0
 
 
+def test_preempt_simulates_waiting_only_once():
+    with counted(Experiment, "outcome") as simulated:
+        answer = ask("preempt", "-f", "example:pending")
+
+    experiments = [call.args[0] for call in simulated.call_args_list]
+    with_all_victims = [each for each in experiments if each.samples_victims]
+    assert answer.out.startswith("Yes")
+    assert [each.snapshot is each.before.snapshot for each in with_all_victims].count(True) == 1
+
+
 @pytest.mark.parametrize("command", ["why", "preempt"])
 def test_reserved_nodes_are_tried_only_for_the_details(tmp_path, command):
     reserved = node("n2") | {"spec": {"taints": [{"key": "team", "effect": "NoSchedule"}]}}

@@ -110,9 +110,10 @@ class OutcomeSimulator:
 
     def outcome_without_work_limit(self, edits: Edits, pod: Pod) -> Outcome:
         """Like `outcome_of`, but without the work limit. It is for edits that the user names."""
+        if not edits:
+            return self._waiting.outcome_without_work_limit(pod)
         experiment = self._experiment(edits, pod)
-        outcome = _run_experiment(experiment, edits, WantedOutcome.ANY)
-        return experiment.with_next_rollout(outcome) if edits else outcome
+        return experiment.with_next_rollout(_run_experiment(experiment, edits, WantedOutcome.ANY))
 
     def repeat(self, edits: Edits, pod: Pod) -> Repetition | None:
         """Return whether the fix still holds after its temporary steps, and in the next rollout.

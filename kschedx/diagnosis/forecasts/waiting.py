@@ -64,6 +64,12 @@ class WaitingSimulations:
                 self._outcome_by_owner[key] = self.experiment(pod).outcome(WantedOutcome.ANY)
         return self._outcome_by_owner[key]
 
+    def outcome_without_work_limit(self, pod: Pod) -> Outcome:
+        """Like `outcome_for`, but never give up. Later calls of `outcome_for` reuse the result."""
+        outcome = self.experiment(pod).outcome(WantedOutcome.ANY)
+        self._outcome_by_owner.setdefault(owner_of(pod.metadata) or pod.key, outcome)
+        return outcome
+
     def forecast_for_pod(self, pod: Pod) -> WaitingForecast | None:
         """Return what becomes of a Pending pod's workload; None if that is not known."""
         return self._forecast(self.experiment(pod).owner)
