@@ -1,6 +1,7 @@
 """Starts `kschedx shell`, and runs commands with the environment of the program in it."""
 
 import os
+import signal
 import subprocess
 import sys
 from collections.abc import Iterator, Mapping, Sequence
@@ -81,7 +82,12 @@ class Session:
         """Start a command as a job of its own, as an interactive shell does."""
         pipes = {"stdin": subprocess.DEVNULL, "stdout": subprocess.PIPE, "stderr": subprocess.PIPE}
         return subprocess.Popen(
-            [*KSCHEDX, *words], env=self.inside, process_group=0, **pipes | options
+            [*KSCHEDX, *words],
+            env=self.inside,
+            process_group=0,
+            # A shell ignores SIGINT in what it starts in the background, such as these tests.
+            preexec_fn=lambda: signal.signal(signal.SIGINT, signal.SIG_DFL),
+            **pipes | options,
         )
 
 

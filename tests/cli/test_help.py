@@ -54,7 +54,8 @@ def test_short_help_has_the_everyday_options_and_full_help_has_all(
     visible = {param.opts[0] for param in params if not param.hidden}
     short, full = (listed_options(help_of(f"{command} {flag}")) for flag in ("-h", "--help"))
 
-    assert {"--filename", *EVERYDAY_OPTIONS.get(command, ())} <= short
+    source = "--context" if command == "shell" else "--filename"  # a shell reads no file
+    assert {source, *EVERYDAY_OPTIONS.get(command, ())} <= short
     assert "--kubeconfig" not in short
     assert full == {"--help", *(name for name in visible if name.startswith("--"))}
 

@@ -49,4 +49,5 @@ def test_help_fits_a_small_terminal(
 
     assert max(map(len, lines)) <= 80
     assert lines[0].startswith(f"Usage: kschedx {command} [OPTIONS]")
-    assert {"  Examples:", "Cluster options:", "Scheduler options:", "Output options:"} <= {*lines}
+    assert {"  Examples:", "Cluster options:", "Output options:"} <= {*lines}
+    assert ("Scheduler options:" in lines) == (command != "shell")  # a shell replays nothing

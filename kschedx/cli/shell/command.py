@@ -4,7 +4,6 @@ It becomes what the caller would have been, and runs the usual code. When that r
 it gets the copy of the server's follower, provided that it is the same user of the same server.
 """
 
-import fcntl
 import marshal
 import os
 import signal
@@ -20,6 +19,7 @@ from typing import Final, NamedTuple
 from kschedx.cli import garbage_collection
 from kschedx.cli.main import flush_output, run_process
 from kschedx.cli.printing.progress import restart_clock
+from kschedx.cli.shell.background import interrupt_when, stop_looking
 from kschedx.cli.shell.client import PROGRAM
 from kschedx.cli.sources.live_cluster import SHARED_FOLLOWER
 from kschedx.input.live.client import ClusterConnection, Identity
@@ -98,7 +98,7 @@ def run_command(
         code = run_process()
     except SystemExit as end:  # that is how typer ends a completion
         code = end.code if isinstance(end.code, int) else 0
-    signal.signal(signal.SIGIO, signal.SIG_IGN)
+    stop_looking()
     flush_output()
     os.closerange(0, 3)  # the reader of a pipe need not wait until this process is taken apart
     client.sendall(marshal.dumps(code))
@@ -129,18 +129,6 @@ def _become_caller(client: socket.socket) -> None:
     time.tzset()
     tempfile.tempdir = None
     restart_clock()
-    _end_with(client)
+    # The client sends nothing after its request, so its socket is ready only when it closes.
+    interrupt_when(lambda: bool(wait([client], 0)))
     client.sendall(marshal.dumps(None))  # this fails if the client has been killed already
-
-
-def _end_with(client: socket.socket) -> None:
-    """Interrupt the command as Ctrl-C does if the client is killed, which closes its socket."""
-
-    def look(_number: int, _frame: object) -> None:
-        # The signal may also stand for room to write. The client sends nothing after its request.
-        if wait([client], 0):
-            raise KeyboardInterrupt
-
-    signal.signal(signal.SIGIO, look)
-    fcntl.fcntl(client, fcntl.F_SETOWN, os.getpid())
-    fcntl.fcntl(client, fcntl.F_SETFL, os.O_ASYNC)

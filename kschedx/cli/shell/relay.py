@@ -5,31 +5,14 @@ answers a set with the list of the current watches, behind all changes that have
 """
 
 import os
-import signal
-from collections.abc import Callable, Collection, Iterator
-from contextlib import contextmanager, suppress
+from collections.abc import Callable, Collection
+from contextlib import suppress
 from multiprocessing.connection import Connection, Pipe
 from threading import Lock
 
+from kschedx.cli.shell.background import as_background_process
 from kschedx.input.live.client import ClusterConnection
 from kschedx.input.live.watches import Change, Watches, WatchRequest
-
-
-@contextmanager
-def as_background_process() -> Iterator[None]:
-    """Leave the terminal after a fork, and end the process with the block.
-
-    It then gets no signal that is meant for the user's programs, and holds no pipe of theirs open.
-    """
-    try:
-        os.setsid()
-        nowhere = os.open(os.devnull, os.O_RDWR)
-        for descriptor in range(3):
-            os.dup2(nowhere, descriptor)
-        signal.signal(signal.SIGTERM, signal.default_int_handler)
-        yield
-    finally:
-        os._exit(0)
 
 
 class Relay:

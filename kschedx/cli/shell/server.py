@@ -19,8 +19,9 @@ from typing import Final
 from kschedx.base.errors import KschedxError
 from kschedx.cli import garbage_collection
 from kschedx.cli.arguments.options import Display
+from kschedx.cli.shell.background import as_background_process, interrupt_when, stop_looking
 from kschedx.cli.shell.command import Reader, run_command
-from kschedx.cli.shell.relay import Relay, as_background_process
+from kschedx.cli.shell.relay import Relay
 from kschedx.cli.shell.warm_up import index_cluster, load_program
 from kschedx.cli.sources.live_cluster import LiveCluster
 from kschedx.cli.sources.needs import Needs
@@ -31,8 +32,6 @@ from kschedx.input.live.threads import in_parallel
 from kschedx.input.live.watches import Change
 from kschedx.model.snapshot.snapshot import Snapshot
 
-_POLL_SECONDS: Final = 0.1
-"""How often the server looks whether the shell has ended. A killed process cannot say so."""
 _IDLE_CONNECTIONS: Final = 8
 """The connections that are opened for the next command: enough for its requests for Events."""
 _IDLE_SECONDS: Final = 30.0
@@ -114,10 +113,10 @@ class Server:
                 raise
             with as_background_process():
                 try:
-                    _end_with(shell_pid)
+                    interrupt_when(lambda: _has_ended(shell_pid))
                     self._serve(listener)
                 finally:
-                    signal.signal(signal.SIGALRM, signal.SIG_IGN)
+                    stop_looking()
                     shutil.rmtree(folder, ignore_errors=True)
                     for command in self._commands.values():
                         with suppress(OSError):  # it has just ended
@@ -175,8 +174,6 @@ class Server:
         with suppress(OSError):
             pipe.send((command.backlog, () if command.is_behind else self._follower.numbers))
         command.backlog = []
-        if not self._has_fresh_connections:
-            self._open_connections()  # the next command of a script may come at once
 
     def _read_if_due(self) -> None:
         has_lost_list = len(self._follower.numbers) < self._list_count
@@ -232,14 +229,8 @@ def _bind_in_private_folder(listener: socket.socket) -> str:
     return bind_below("/tmp")
 
 
-def _end_with(shell_pid: int) -> None:
-    """Interrupt this process, whatever it waits for, once its parent has ended."""
-
-    def look(_number: int, _frame: object) -> None:
-        with suppress(ChildProcessError):
-            os.waitpid(-1, os.WNOHANG)  # a command that has ended
-        if os.getppid() != shell_pid:
-            raise KeyboardInterrupt
-
-    signal.signal(signal.SIGALRM, look)
-    signal.setitimer(signal.ITIMER_REAL, _POLL_SECONDS, _POLL_SECONDS)
+def _has_ended(shell_pid: int) -> bool:
+    """Return whether the shell, which is this process's parent, has ended."""
+    with suppress(ChildProcessError):
+        os.waitpid(-1, os.WNOHANG)  # collect a command that has ended, on this occasion
+    return os.getppid() != shell_pid

@@ -11,9 +11,11 @@ from kschedx.answers.question.setup import set_up
 from kschedx.cli.main import COMMANDS, command_group_for, run
 from kschedx.input.files.load import apply_server_defaults
 from kschedx.model.api.pod import Pod
+from kschedx.model.cluster.workloads.missing_owners import with_implied_replica_sets
 from kschedx.model.snapshot.kinds import WORKLOADS
 from kschedx.model.snapshot.snapshot import Snapshot
-from kschedx.model.snapshot.unusual_pods import pending_pods, pods_of_other_schedulers, unready_pods
+from kschedx.model.snapshot.unusual_pods import SELECTIONS
+from kschedx.replay.simulate.initial_state import InitialState
 
 _EXAMPLES: Final = (
     "why deploy/checkout -n shop -f example:idle",
@@ -37,11 +39,13 @@ def load_program() -> None:
 def index_cluster(snapshot: Snapshot) -> None:
     """Build the indexes that most answers use. Each then updates them by what has changed."""
     setup = set_up(stated=snapshot.version)
-    snapshot = apply_server_defaults(snapshot, setup.server_release)
+    snapshot = apply_server_defaults(with_implied_replica_sets(snapshot), setup.server_release)
     for kind in (Pod, *WORKLOADS):
         snapshot.in_namespace(kind, "")
-    for select in (pending_pods, unready_pods, pods_of_other_schedulers):
+    for select in SELECTIONS:
         select(snapshot)
-    for node in setup.view_of(snapshot, setup.scheduler).nodes.values():
+    cluster = setup.view_of(snapshot, setup.scheduler)
+    InitialState.of(cluster)
+    for node in cluster.nodes.values():
         _ = node.load, node.lowest_priority, node.image_names, node.pods_with_affinity
-        _ = node.pods_that_end
+        _ = node.pods_that_end, node.newest_pod_created

@@ -325,7 +325,8 @@ def _collect_suspects(trial: UndoTrial, workloads: WorkloadChanges) -> Iterator[
         yield from node_changes
         if not _is_up_to_autoscaler(evidence):
             changed_nodes = (name for suspect in node_changes for name in suspect.change.nodes)
-            yield from workloads.changes_behind(trial.pods_in_the_way(changed_nodes), workload)
+            pods_in_the_way = trial.pods_in_the_way(changed_nodes, workloads.period.start)
+            yield from workloads.changes_behind(pods_in_the_way, workload)
 
 
 def _is_up_to_autoscaler(evidence: Evidence) -> bool:

@@ -188,14 +188,15 @@ class FitTrial(UndoTrial, kw_only=True):
     def _usable_nodes(self) -> frozenset[str]:
         return frozenset(self.evidence.funnel.remaining_nodes)
 
-    def pods_in_the_way(self, reopened: Iterable[str]) -> Iterator[Pod]:
-        """Yield the pods that may keep the Pending pod from a node.
+    def pods_in_the_way(self, reopened: Iterable[str], since: str) -> Iterator[Pod]:
+        """Yield the pods that may keep the Pending pod from nodes with pods newer than `since`.
 
         `reopened` are nodes that the pod cannot use now, but could if a change of them were undone.
         """
         nodes = self.evidence.cluster.nodes
         names = sorted(self._usable_nodes.union(reopened)) if self._lacks_only_room else nodes
-        return (view.pod for name in names for view in nodes[name].pods)
+        changed = (nodes[name] for name in names if nodes[name].newest_pod_created > since)
+        return (view.pod for node in changed for view in node.pods)
 
 
 class AdmissionTrial(UndoTrial):

@@ -20,6 +20,8 @@ from kschedx.base.errors import KschedxError
 from kschedx.input.live.pages import ListMeta, Page, PageDecoder
 from kschedx.input.live.watches import Change, WatchRequest
 from kschedx.model.api.pod import Pod
+from kschedx.model.snapshot.coverage import InputCoverage
+from kschedx.model.snapshot.snapshot import Snapshot
 
 
 class Feed(Protocol):
@@ -95,6 +97,17 @@ class Follower:
         with self._lock:
             lists = self._lists.values()
             return [each.place[0] for each in lists if each.decoder.kind.type_or_deferred is Pod]
+
+    def snapshot(self) -> Snapshot | None:
+        """Return the whole lists as they are, perhaps behind; None without that of all pods."""
+        with self._lock:
+            objects = {
+                each.decoder.kind.type_if_loaded: each.page().objects
+                for each in self._lists.values()
+                if each.place == (each.decoder.kind.list_url_path(), "")
+            }
+        coverage = InputCoverage(complete=True, namespaces_read={})
+        return Snapshot(objects, coverage) if Pod in objects else None
 
     @property
     def numbers(self) -> Collection[int]:

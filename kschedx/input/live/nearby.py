@@ -36,14 +36,14 @@ takes longer.
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from functools import partial
 from itertools import chain
 from typing import Final, NamedTuple
 
 from kschedx.base.errors import RIGHTS_HINT
 from kschedx.base.record import replace
-from kschedx.input.live.lister import Lister, ListResult
+from kschedx.input.live.lister import LIST_FAILED, Lister, ListResult
 from kschedx.input.live.owners import NamedTarget, custom_kinds_called, with_custom_owners
 from kschedx.input.live.retries import FORBIDDEN
 from kschedx.input.live.threads import in_parallel
@@ -142,6 +142,8 @@ class _Request(NamedTuple):
     all_pages: bool = False
 
 
+EventResults = Mapping[_Request, ListResult]
+"""Requests for Events, with their results."""
 _REMOVED_NODES: Final = _Request("default", "reason=RemovingNode")
 _ALL_VICTIMS: Final = _Request("", f"reason={PREEMPTED}")
 
@@ -149,8 +151,9 @@ _ALL_VICTIMS: Final = _Request("", f"reason={PREEMPTED}")
 class _EventLists(dict[_Request, ListResult]):
     """The result of each request for Events. A request that has not been sent is sent on use."""
 
-    def __init__(self, lister: Lister, wave: Iterable[_Request]) -> None:
+    def __init__(self, lister: Lister, wave: Iterable[_Request], known: EventResults) -> None:
         """Send the requests of `wave` together, so that they cost one round trip."""
+        super().__init__(known)
         self._lister = lister
         in_parallel(self.__getitem__, list(dict.fromkeys(wave)), _MAX_PARALLEL)
 
@@ -209,12 +212,27 @@ class _Wanted(NamedTuple):
         }
 
 
-def with_events_and_owners(snapshot: Snapshot, lister: Lister, scope: EventScope) -> Snapshot:
-    """Return the snapshot with the Events and the owners of the pods and workloads in `scope`.
+class _Plan(NamedTuple):
+    """What is read for a question."""
 
-    A request that fails or is cut off adds a note to the snapshot instead of raising an error.
-    """
-    target = scope.parse_target(snapshot)
+    subjects: list[Object]
+    wanted: _Wanted
+    reads_removals: bool
+    reads_all_victims: bool
+    scaling: list[_Request]
+
+    def wave(self) -> Iterator[_Request]:
+        """Return the requests that do not depend on each other's results."""
+        return chain(
+            *map(self.wanted.first_requests, sorted(self.wanted.waiting)),
+            self.wanted.victim_requests(),
+            [_REMOVED_NODES] if self.reads_removals else [],
+            [_ALL_VICTIMS] if self.reads_all_victims else [],
+            self.scaling,
+        )
+
+
+def _plan(snapshot: Snapshot, lister: Lister, scope: EventScope, target: NamedTarget) -> _Plan:
     kind_word, namespace, name = NamedTarget("", "", "") if scope.everything else target
     # "Troubled" objects are Pending pods, and workloads that have too few pods.
     # Of a kind that is read on demand, those that lack pods have been read.
@@ -249,16 +267,30 @@ def with_events_and_owners(snapshot: Snapshot, lister: Lister, scope: EventScope
     reads_removals = (scope.everything or has_pending_subject) and snapshot.was_read(Node)
     reads_all_victims = _may_have_preempted(snapshot, scope)
     scaling = _scaling_requests(snapshot) if scope.everything or has_troubled_subject else []
-    lists = _EventLists(
-        lister,
-        chain(
-            *map(wanted.first_requests, sorted(wanted.waiting)),
-            wanted.victim_requests(),
-            [_REMOVED_NODES] if reads_removals else [],
-            [_ALL_VICTIMS] if reads_all_victims else [],
-            scaling,
-        ),
-    )
+    return _Plan(subjects, wanted, reads_removals, reads_all_victims, scaling)
+
+
+def likely_events(older: Snapshot, lister: Lister, scope: EventScope) -> EventResults:
+    """Request the Events that a question would need in a slightly older state of the cluster.
+
+    A follower has such a state at once, so they can be read while it catches up.
+    """
+    lists = _EventLists(lister, _plan(older, lister, scope, scope.parse_target(older)).wave(), {})
+    return {request: it for request, it in lists.items() if it.failure_reason != LIST_FAILED}
+
+
+def with_events_and_owners(
+    snapshot: Snapshot, lister: Lister, scope: EventScope, known: EventResults
+) -> Snapshot:
+    """Return the snapshot with the Events and the owners of the pods and workloads in `scope`.
+
+    A request that fails or is cut off adds a note to the snapshot instead of raising an error.
+    The requests in `known` are not sent again.
+    """
+    target = scope.parse_target(snapshot)
+    plan = _plan(snapshot, lister, scope, target)
+    subjects, wanted, reads_removals, reads_all_victims, scaling = plan
+    lists = _EventLists(lister, plan.wave(), known)
     snapshot = _with_events(snapshot, lists, wanted)
     if reads_removals:
         snapshot = _with_removed_nodes(snapshot, lister, lists.events_of([_REMOVED_NODES]).values())
@@ -272,11 +304,12 @@ def with_events_and_owners(snapshot: Snapshot, lister: Lister, scope: EventScope
         )
         max_requests = _MAX_OWNER_KINDS
     else:
-        max_requests = _MAX_REQUESTS - len(warning_namespaces)
+        max_requests = _MAX_REQUESTS - len(wanted.warning_namespaces)
     snapshot = with_custom_owners(
         snapshot, lister, subjects, target, max_requests, everything=scope.everything
     )
-    if find_kind(kind_word) is BY_TYPE[CronJob] and not snapshot.was_read(CronJob):
+    is_for_cron_job = not scope.everything and find_kind(target[0]) is BY_TYPE[CronJob]
+    if is_for_cron_job and not snapshot.was_read(CronJob):
         hint = "try again later" if CronJob.kind_name in lister.failed_reads else RIGHTS_HINT
         note = f"CronJobs could not be listed, so only their Jobs are known; {hint}"
         snapshot = replace(snapshot, notes=(*snapshot.notes, note))

@@ -17,7 +17,8 @@ The settings in operators' resources are not read for `why` about a pod, or for 
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from concurrent.futures import Future
 from functools import cache, partial
-from typing import TYPE_CHECKING, Final
+from operator import call
+from typing import TYPE_CHECKING, Any, Final
 
 from kschedx.base.caching import cached_for_last
 from kschedx.base.deferred import DeferredClass
@@ -34,6 +35,7 @@ from kschedx.input.live.lister import (
 )
 from kschedx.input.live.nearby import (
     EventScope,
+    likely_events,
     with_creation_failures,
     with_events_and_owners,
 )
@@ -154,7 +156,15 @@ def read_cluster(  # noqa: PLR0913 - what a command needs of the cluster
     lists = _Lists(lister)
     if follower is None:  # a follower has to catch up before a list is taken from it
         lists.start_longest(replica_sets)
-    version, taken_at = lister.begin()
+    older = follower.snapshot() if follower else None
+    if events is None or older is None:
+        (version, taken_at), known_events = lister.begin(), {}
+    else:
+        steps: list[Callable[[], Any]] = [
+            lister.begin,
+            partial(likely_events, older, Lister(cluster), events),
+        ]
+        (version, taken_at), known_events = in_parallel(call, steps, len(steps))
     skipped = _kinds_to_skip(lister, with_events=events is not None, with_operators=with_operators)
     wanted = (
         kind
@@ -188,7 +198,7 @@ def read_cluster(  # noqa: PLR0913 - what a command needs of the cluster
     if events is None:
         snapshot = with_creation_failures(snapshot, lister)
     else:
-        snapshot = with_events_and_owners(snapshot, lister, events)
+        snapshot = with_events_and_owners(snapshot, lister, events, known_events)
     snapshot = with_commands_hidden(_with_gitops_applications(snapshot, lister))
     coverage = replace(snapshot.coverage, failed_reads=lister.failed_reads)
     api = api_of(lister.served) if lister.served else UNKNOWN_API

@@ -1,4 +1,4 @@
-"""The few pods of a cluster that are Pending, are not Ready, or have another scheduler.
+"""The few pods of a cluster that pass a test, such as those that are Pending.
 
 Most answers ask for them. Each function returns them in the snapshot's order, and looks only at the
 pods that differ from its last call, which under `kschedx shell` is that of an earlier question.
@@ -11,8 +11,12 @@ from kschedx.model.api.pod import SUCCEEDED, Pod
 from kschedx.model.ecosystem.schedulers import DEFAULT_NAME
 from kschedx.model.snapshot.snapshot import Snapshot
 
+SELECTIONS: list[Callable[[Snapshot], list[Pod]]] = []
+"""The functions that `pods_where` has made."""
 
-def _selection(test: Callable[[Pod], bool]) -> Callable[[Snapshot], list[Pod]]:
+
+def pods_where(test: Callable[[Pod], bool]) -> Callable[[Snapshot], list[Pod]]:
+    """Return a function that selects pods. Call this once, when a module is imported."""
     findings = Findings[Pod, Pod](lambda pod: pod if test(pod) else None)
 
     def select(snapshot: Snapshot) -> list[Pod]:
@@ -20,9 +24,10 @@ def _selection(test: Callable[[Pod], bool]) -> Callable[[Snapshot], list[Pod]]:
         found = findings.in_values_of(pods)
         return [found[key] for key in filter(found.__contains__, pods if found else ())]
 
+    SELECTIONS.append(select)
     return select
 
 
-pending_pods = _selection(lambda pod: pod.pending)
-unready_pods = _selection(lambda pod: not (pod.ready or pod.status.phase == SUCCEEDED))
-pods_of_other_schedulers = _selection(lambda pod: pod.spec.scheduler_name != DEFAULT_NAME)
+pending_pods = pods_where(lambda pod: pod.pending)
+unready_pods = pods_where(lambda pod: not (pod.ready or pod.status.phase == SUCCEEDED))
+pods_of_other_schedulers = pods_where(lambda pod: pod.spec.scheduler_name != DEFAULT_NAME)

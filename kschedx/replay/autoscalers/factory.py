@@ -27,6 +27,7 @@ from kschedx.model.ecosystem.node_groups import AUTOSCALER_IMAGE, AUTOSCALER_NAM
 from kschedx.model.snapshot.config_maps import read_status
 from kschedx.model.snapshot.group_members import group_creator
 from kschedx.model.snapshot.snapshot import Snapshot
+from kschedx.model.snapshot.unusual_pods import pods_where
 from kschedx.replay.autoscalers.autoscaler import Autoscaler, AutoscalerSettings
 from kschedx.replay.engine.scheduler import Ability, Scheduler
 
@@ -144,9 +145,13 @@ def _has_cluster_autoscaler_signs(snapshot: Snapshot) -> bool:
         return True
     if group_creator(nodes):  # a cloud feature that creates node groups, such as GKE Autopilot
         return True
+    return bool(_running_autoscalers(snapshot))
+
+
+@pods_where
+def _running_autoscalers(pod: Pod) -> bool:
     return any(
         AUTOSCALER_IMAGE.fullmatch(container.image) and pod.status.phase == "Running"
-        for pod in snapshot.all(Pod).values()
         for container in pod.spec.containers
         if AUTOSCALER_NAME in container.image  # much faster than the pattern
     )

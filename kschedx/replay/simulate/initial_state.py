@@ -39,7 +39,6 @@ from kschedx.model.cluster.views.cluster_view import ClusterView
 from kschedx.model.cluster.workloads.budgets import BudgetIndex
 from kschedx.model.cluster.workloads.ownership import (
     Owner,
-    workload_named_by_label,
     workloads_with_name_label,
 )
 from kschedx.model.snapshot.kinds import OPERATOR_KINDS, WORKLOADS
@@ -50,6 +49,7 @@ from kschedx.replay.simulate.named_pods import derive_operator_workloads, may_ow
 from kschedx.replay.simulate.pod_table import PodTable
 from kschedx.replay.simulate.snapshot_pods import SnapshotPods
 from kschedx.replay.simulate.store import ObjectStore
+from kschedx.replay.simulate.stored_workloads import ownership_fields, store_with_workloads
 from kschedx.replay.simulate.unready_pods import UnreadyPods
 from kschedx.replay.simulate.webhook_endpoints import ServedWebhook, served_webhooks
 
@@ -284,7 +284,7 @@ class InitialState(Record, dict=True):
             for key in before.changed_keys(kind, snapshot):
                 old = before.get(kind, key)
                 new = snapshot.get(kind, key)
-                if old is None or new is None or _ownership_fields(old) != _ownership_fields(new):
+                if old is None or new is None or ownership_fields(old) != ownership_fields(new):
                     return None
                 if isinstance(new, Workload) and store.workloads.get(Owner.of(new)) is old:
                     store.put_workload(new)
@@ -297,9 +297,7 @@ class InitialState(Record, dict=True):
             new_derived = derive_operator_workloads(
                 snapshot, snapshot.in_namespace(Pod, namespace).values()
             )
-            if list(map(_ownership_fields, old_derived)) != list(
-                map(_ownership_fields, new_derived)
-            ):
+            if list(map(ownership_fields, old_derived)) != list(map(ownership_fields, new_derived)):
                 return None
             for workload in new_derived:
                 store.put_workload(workload)
@@ -324,21 +322,10 @@ class InitialState(Record, dict=True):
             new.cluster.calendar = self.cluster.calendar
 
 
-def _ownership_fields(item: Object) -> object:
-    """Return the fields of an object that decide what it owns and what owns it."""
-    members = item.direct_pod_owners if isinstance(item, Workload) else ()
-    return item.name, item.metadata.owner_references, item.metadata.labels, members
-
-
 def _build_store(table: PodTable, snapshot: Snapshot) -> ObjectStore:
     """Return a store with the pods in `table`, and the workloads that own them in `snapshot`."""
-    store = ObjectStore(table)
+    store = store_with_workloads(table, snapshot)
     labelled = workloads_with_name_label(snapshot)
-    for kind in WORKLOADS:
-        for workload in snapshot.all(kind).values():
-            # Leave out the parts of a larger workload, such as a LeaderWorkerSet's StatefulSets.
-            if not labelled or workload_named_by_label(workload, snapshot) is None:
-                store.put_workload(workload)
     # The pods that an operator manages get a workload that is derived from them.
     owners = (
         owner for owner in table.owners() if owner in labelled or may_own_named_pods(owner.kind)

@@ -3,6 +3,7 @@
 import copy
 import time
 from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 from functools import partial
 from pathlib import Path
@@ -15,6 +16,7 @@ from kschedx.input.live import watches
 from kschedx.input.live.access import ClusterAccess, ClusterOptions
 from kschedx.input.live.follower import Follower
 from kschedx.input.live.lister import Lister
+from kschedx.input.live.nearby import EventScope
 from kschedx.input.live.read import read_cluster
 from kschedx.input.live.watches import Watches
 from kschedx.model.api.node import Node
@@ -343,3 +345,34 @@ def test_kind_that_is_not_served_is_asked_for_again_only_when_discovery_has_it()
 
     rule = {"apiVersion": "resource.k8s.io/v1", "kind": kind.name, "metadata": {"name": "a"}}
     assert [requests(), requests(), requests(rule)] == [1, 0, 1]
+
+
+def test_events_are_requested_beside_the_round_trip_and_again_only_for_a_new_pod(cluster, reader):
+    def event_requests():
+        cluster.lists.clear()
+        with closing(reader.access.connect()) as connection:
+            read_cluster(connection, follower=reader.follower, events=EventScope())
+        selectors = (
+            each.query["fieldSelector"] for each in cluster.lists if each.plural == "events"
+        )
+        return sorted(selectors)
+
+    def waiting(name):
+        item = pod(name, "9")
+        item["metadata"]["uid"] = name
+        item["status"] = {"conditions": [{"type": "PodScheduled", "status": "False"}]}
+        return item
+
+    cluster.put(waiting("old"))
+    plain = event_requests()
+    assert "involvedObject.uid=old" in plain
+    assert event_requests() == plain
+
+    cluster.gate.clear()  # the round trip ends only after the pod has come
+    with ThreadPoolExecutor(1) as pool:
+        cluster.lists.clear()
+        asking = pool.submit(event_requests)
+        wait_until(lambda: len(cluster.lists) == len(plain))
+        cluster.put(waiting("new"))
+        cluster.gate.set()
+        assert asking.result() == sorted([*plain, "involvedObject.uid=new"])

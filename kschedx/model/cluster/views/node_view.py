@@ -91,6 +91,11 @@ class NodeView:
         return tuple([pod for pod in self.pods if is_one_per_node(pod.pod)])
 
     @cached_property
+    def newest_pod_created(self) -> str:
+        """The latest creation timestamp among the pods; empty if there is none."""
+        return max((pod.pod.metadata.creation_timestamp or "" for pod in self.pods), default="")
+
+    @cached_property
     def pods_that_end(self) -> list[PodView]:
         """The pods that end by themselves, such as those of Jobs."""
         return [pod for pod in self.pods if ends_by_itself(pod.pod)]

@@ -89,8 +89,14 @@ def _can_be_crowded_out(size: _Amounts, others: Sequence[_Amounts], free: _Amoun
     """Return whether some of `others` fit into `free` together, and then leave less than `size`."""
     if not _fits(size, free):
         return True
+    largest_first = sorted(others, reverse=True)  # large pods give an answer soonest
+    # One of two simple orders mostly shows it, and only a pod that is spared needs all sums.
+    if any(
+        not _fits(size, _left_by(order, free)) for order in (largest_first, largest_first[::-1])
+    ):
+        return True
     remainders = {free}
-    for other in sorted(others, reverse=True):  # large pods give an answer soonest
+    for other in largest_first:
         for remainder in list(remainders):
             rest = tuple(map(sub, remainder, other, strict=True))
             if min(rest, default=0) < 0:
@@ -101,3 +107,11 @@ def _can_be_crowded_out(size: _Amounts, others: Sequence[_Amounts], free: _Amoun
         if len(remainders) > _MAX_SUMS:
             return True
     return False
+
+
+def _left_by(sizes: Sequence[_Amounts], free: _Amounts) -> _Amounts:
+    """Return what stays free if each of the sizes is put back that still fits."""
+    for size in sizes:
+        if _fits(size, free):
+            free = tuple(map(sub, free, size, strict=True))
+    return free
