@@ -17,7 +17,7 @@ class Topic(enum.StrEnum):
     DECIDED_BY = "Decided by"
     DETAILS = "Details"
     DIFFERS = "Differs"
-    LEAD = "Lead"
+    LEAD = "Clue"
     DRIFT = "Drift"
     ERROR = "Error"
     FIRST = "First"

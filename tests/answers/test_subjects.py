@@ -341,7 +341,7 @@ def test_page_has_the_steps_and_leads_of_a_workload():
     page = ask(*QUESTIONS["reports/priority-class-missing"], "-o", "html").out
 
     assert '<p class="do">Change the PriorityClass high-prority to high-priority' in page
-    assert "<dt>Lead</dt>" in page
+    assert "<dt>Clue</dt>" in page
 
 
 def quota_of(hard):

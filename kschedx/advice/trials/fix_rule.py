@@ -49,7 +49,7 @@ TOO_COSTLY: Final = FixRule("too-costly", "In a large cluster, only --all-fixes 
 NO_BETTER: Final = FixRule("no-better", "Another fix does the same, or is of the same kind.")
 NO_PLACE: Final = FixRule(
     "no-place",
-    "The card is full, or has two fixes that change the same part.",
+    "The short answer is full, or has two fixes that change the same part.",
     keeps_fix_in_details=True,
 )
 LESSER_RISK: Final = FixRule(

@@ -335,7 +335,7 @@ class OutcomeJson(Record):
     displaced: tuple[str, ...]
     """The pods of other workloads that a simulated rollout leaves Pending."""
     drain: DrainEndState | None
-    """The end state of the whole drain, if that is the goal; otherwise null."""
+    """The end state of the whole drain, if the fix is for a drain; otherwise null."""
     queue: QueueEndState | None
     """What Kueue does with the workload; null if it does not wait for Kueue."""
     reaches_goal: bool

@@ -102,7 +102,7 @@ class Outcome(Record):
     displaced: tuple[str, ...] = ()
     """The pods of other workloads that a simulated rollout leaves Pending."""
     drain: DrainEndState | None = None
-    """The end state of the whole drain, if that is the goal; otherwise None."""
+    """The end state of the whole drain, if the fix is for a drain; otherwise None."""
     queue: QueueEndState | None = None
     """What Kueue does with the workload; None if it does not wait for Kueue."""
     nodes: tuple[str, ...] = ()

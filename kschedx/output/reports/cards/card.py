@@ -90,7 +90,7 @@ class WhatToDo(Record):
     keeps_diffs: bool = True
     """Whether a fix that is shown in full has its diff, although its commands make that change."""
 
-    omitted_heading: ClassVar = "Not on the card"
+    omitted_heading: ClassVar = "Left out of the short answer"
 
     def omitted_fix_sentences(self) -> Iterator[str]:
         """Yield a sentence for each fix that the short answer omits, with the rule behind that."""
