@@ -3,6 +3,8 @@
 The command line is imported only inside `main`, so that `kschedx --version` starts fast.
 """
 
+# ruff: noqa: PLC0415
+
 import os
 import sys
 from contextlib import suppress

@@ -4,6 +4,7 @@ import gc
 import os
 from collections import Counter
 from collections.abc import Callable, Generator, Iterator
+from contextlib import ExitStack
 
 import pytest
 from _pytest.runner import runtestprotocol
@@ -21,6 +22,7 @@ from tests.durations import DurationRecorder
 from tests.goldens import WHOLE_REPORTS, codes_and_facts, whole_without_prose
 from tests.laws import ALL_EXAMPLES
 from tests.output.render.schemas import checked
+from tests.patching import replaced
 from tests.sample import items_of_part, question_of
 
 SHARED_ANSWERS = (
@@ -196,3 +198,10 @@ def golden(request: pytest.FixtureRequest) -> Callable[[str, str], None]:
         assert text == path.read_text(encoding="utf-8")
 
     return compare
+
+
+@pytest.fixture
+def replace_in_kschedx():
+    """Like `monkeypatch.setattr`, for a table or a name that is imported lazily."""
+    with ExitStack() as stack:
+        yield lambda module, name, new: stack.enter_context(replaced(module, name, new))

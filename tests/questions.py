@@ -16,13 +16,16 @@ from kschedx.answers.pending.why import WhyQuestion, why
 from kschedx.base.parallel import map_sequentially
 from kschedx.base.record import replace
 from kschedx.base.work import work_done
+from kschedx.cli import processes
 from kschedx.cli.main import run
+from kschedx.input.files import load
 from kschedx.input.files.load import read_files
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.output.reports.why import WhyReport
 from tests.case_files import FIXTURES, INCIDENT_CASES, KUEUE_CASES, REPORT_CASES
 from tests.cases.clusters import cluster_file
 from tests.cases.expected import EXPECTED
+from tests.patching import replaced
 
 REPORTS = FIXTURES / "reports"
 KUEUE = FIXTURES / "kueue"
@@ -93,7 +96,7 @@ def shared_work(name: str) -> Iterator[None]:
             reports[key] = why(snapshot, replace(question, for_short_screen=False), *others)
         return reports[key]
 
-    with shared_reading(), mock.patch("kschedx.answers.pending.why.why", why_once):
+    with shared_reading(), mock.patch("kschedx.cli.commands.why.build_report", why_once):
         yield
 
 
@@ -105,7 +108,7 @@ def _reports_about(name: str) -> dict[tuple[bool, bool], WhyReport]:
 @contextlib.contextmanager
 def shared_reading() -> Iterator[None]:
     """Let commands share what they read from fixtures and examples. A snapshot never changes."""
-    with mock.patch("kschedx.input.files.load.read_files", read_once):
+    with replaced(load, "read_files", read_once):
         yield
 
 
@@ -144,7 +147,7 @@ def in_terminal(*arguments: str) -> tuple[Answer, int]:
     out, err, before = Terminal(), io.StringIO(), work_done()
     with (
         mock.patch.dict(os.environ, COLUMNS="100", TERM="xterm", NO_COLOR=""),
-        mock.patch("kschedx.cli.processes.map_in_processes", map_sequentially),
+        replaced(processes, "map_in_processes", map_sequentially),
         contextlib.redirect_stdout(out),
         contextlib.redirect_stderr(err),
     ):

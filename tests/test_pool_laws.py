@@ -47,7 +47,7 @@ def report_of(name):
 def ask_about(name, snapshot):
     """Return the exit code and the report for the case's question about another snapshot."""
     options = [] if QUESTIONS[name][0] == "check" else ["--no-fixes"]
-    with mock.patch("kschedx.input.files.load.read_files", return_value=snapshot):
+    with mock.patch("kschedx.cli.sources.reading.read_files", return_value=snapshot):
         code, out, _ = ask(*QUESTIONS[name], *options, "-o", "json")
     return code, json.loads(out or "{}")
 

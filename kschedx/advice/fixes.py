@@ -29,7 +29,7 @@ class MoveOutcome(enum.StrEnum):
     """The search has left out some ways, as at the work limit."""
 
 
-_WHY_NO_MOVES: Final[Mapping[MoveOutcome | None, str]] = {
+_WHY_NO_MOVES: Final[Mapping[MoveOutcome | None, str]] = frozendict() | {
     MoveOutcome.NONE: (
         "kschedx has tried all its ways to move up to five pods, and none makes room."
     ),

@@ -7,10 +7,8 @@ The tables at the end of the file give the check for each class of edit. Evictio
 not judged here, because the simulation shows them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypeGuard
+from typing import Any, Final, NamedTuple, TypeGuard
 
 from kschedx.advice.edits.claims import MovePodsWithoutClaims, RecreateClaim
 from kschedx.advice.edits.deletions import DeleteBarePod, DeletePods, EndDeletion
@@ -60,14 +58,13 @@ from kschedx.model.cluster.workloads.ownership import pods_of, template_owner
 from kschedx.model.ecosystem.node_kinds import GPU_MODEL_LABELS, MACHINE_LABELS, POOL_LABELS
 from kschedx.model.ecosystem.taints import CONTROL_PLANE, GPU, LEAVING, is_startup_taint, purpose_of
 from kschedx.rows.evictions import restart_group_clause
-
-if TYPE_CHECKING:
-    from kschedx.advice.edits.devices import (
-        DeleteDeviceClaim,
-        RequestFewerDevices,
-        TolerateDeviceTaint,
-    )
-    from kschedx.replay.engine.batch import Batch
+lazy from kschedx.advice.edits.devices import (
+    DeleteDeviceClaim,
+    RequestFewerDevices,
+    TolerateDeviceTaint,
+)
+lazy from kschedx.advice.edits.queues import LowerMinMember
+lazy from kschedx.replay.engine.batch import Batch
 
 _Checks = ByClass[Callable[[Any, Pod, ClusterView], Iterator[str]]]
 """A check for each class of edit. It takes the edit, pod and cluster, and yields reasons."""
@@ -160,8 +157,6 @@ def groups_that_lose(group: str, before: Batch, after: Batch) -> Losers:
 
 def group_prices(edit: Edit, losers: Losers) -> Iterator[str]:
     """Yield what an edit for a pod group costs, as the texts of Harm rows."""
-    from kschedx.advice.edits.queues import LowerMinMember
-
     if isinstance(edit, LowerMinMember) and edit.after * 2 < edit.before:
         yield "it starts with less than half of its pods"
     if losers.waiting:
@@ -443,7 +438,7 @@ def _lower_request_price(edit: Edit, *_: object) -> Iterator[str]:
         yield "the pod gets less than half of its request, so it may run slowly or fail"
 
 
-_FORBIDDING_CHECKS: Final[_Checks] = {
+_FORBIDDING_CHECKS: Final[_Checks] = frozendict() | {
     AddToleration: _taint_veto,
     RemoveTaint: _taint_veto,
     LabelNode: _label_veto,
@@ -462,13 +457,13 @@ _FORBIDDING_CHECKS: Final[_Checks] = {
 
 The classes of the edits of devices are given by name, so that they are imported only when needed.
 """
-_PLATFORM_CHECKS: Final[_Checks] = {
+_PLATFORM_CHECKS: Final[_Checks] = frozendict() | {
     DropNodeSelector: _platform_label_price,
     WidenNodeAffinity: _platform_label_price,
     DropNodeAffinity: _platform_label_price,
 }
 """The checks of edits that may send a pod to another CPU architecture or operating system."""
-_PRICE_CHECKS: Final[_Checks] = {
+_PRICE_CHECKS: Final[_Checks] = frozendict() | {
     **_PLATFORM_CHECKS,
     AddToleration: _toleration_price,
     DeletePods: _deletion_price,

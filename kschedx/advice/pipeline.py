@@ -23,6 +23,8 @@ from kschedx.advice.trials.review import Review
 from kschedx.base.record import Record, replace
 from kschedx.model.api.node import Node
 from kschedx.model.snapshot.snapshot import Snapshot
+lazy from kschedx.advice.rights import with_assumed_room, with_who_may_run
+lazy from kschedx.advice.trials.missing_objects import with_missing_objects
 
 
 class FixSearch(Record, dict=True):
@@ -71,8 +73,6 @@ def advise(search: FixSearch) -> Fixes:
         fix for fix in proposed if not fix.reason_to_avoid and review.is_worth_simulating(fix)
     ]
     if any(obstacle.missing_object for obstacle in search.problem.obstacles[1:]):
-        from kschedx.advice.trials.missing_objects import with_missing_objects  # rarely needed
-
         promising = [with_missing_objects(fix, search.problem) for fix in promising]
     accepted = review.apply_rules(fix.context.deliver(fix) for fix in promising)
     ordered = order_and_fill_card(accepted, review, search.shown_count)
@@ -110,8 +110,6 @@ def advise(search: FixSearch) -> Fixes:
     cluster = search.problem.cluster
     if cluster is None or not _has_limited_rights(cluster.snapshot):
         return fixes
-    from kschedx.advice.rights import with_assumed_room, with_who_may_run
-
     if cluster.snapshot.lacks_rest_of_cluster and search.problem.change is not None:
         fixes = with_assumed_room(fixes, cluster.snapshot)
     return with_who_may_run(fixes, cluster.snapshot)

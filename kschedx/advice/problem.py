@@ -9,7 +9,6 @@ the searches in `advice/searches`.
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import TYPE_CHECKING
 
 from kschedx.advice.edits.priority import RaisePriority
 from kschedx.base.record import Record
@@ -23,11 +22,9 @@ from kschedx.model.cluster.workloads.ownership import is_one_per_node, pods_of
 from kschedx.model.cluster.workloads.revisions import template_of_revision
 from kschedx.model.cluster.workloads.workload_progress import outdated_pod_keys
 from kschedx.model.snapshot.snapshot import Snapshot
-
-if TYPE_CHECKING:
-    from kschedx.diagnosis.history.culprit import Culprit
-    from kschedx.diagnosis.investigation import Investigation
-    from kschedx.diagnosis.obstacles.obstacle import PodObstacle
+lazy from kschedx.diagnosis.history.culprit import Culprit
+lazy from kschedx.diagnosis.investigation import Investigation
+lazy from kschedx.diagnosis.obstacles.obstacle import PodObstacle
 
 
 def is_in_rollout(item: Object | None, snapshot: Snapshot) -> bool:

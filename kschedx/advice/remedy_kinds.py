@@ -74,7 +74,7 @@ class Side(enum.Enum):
     """The other pods that compete for room, as by evicting or stopping them."""
 
 
-_SIDE_BY_KIND: Final = {
+_SIDE_BY_KIND: Final = frozendict() | {
     RemedyKind.REPAIR_COMPONENT: Side.CLUSTER,
     RemedyKind.CORRECT_VALUE: Side.WORKLOAD,
     RemedyKind.WAIT: Side.CLUSTER,

@@ -50,7 +50,7 @@ class Repetition(Record):
     """False if another order of events, or an operator, may keep the problem away."""
 
 
-_NEW_POD_FATES: Final = {
+_NEW_POD_FATES: Final = frozendict() | {
     StopCode.NO_NODE: "fits no node",
     StopCode.REFUSED: "is refused",
     StopCode.CANNOT_START: "cannot start",

@@ -28,7 +28,7 @@ _NODE_PROGRAMS: Final = ("ssh", "journalctl", "crictl", "systemctl")
 _NODE_VERBS: Final = ("cordon", "uncordon", "drain", "taint")
 _READING_VERBS: Final = ("get", "describe", "top", "logs", "events")
 _READING_RIGHTS: Final = ("get", "list", "watch")
-_RIGHT_BY_VERB: Final = {
+_RIGHT_BY_VERB: Final = frozendict() | {
     **dict.fromkeys(("annotate", "label", "patch", "rollout", "scale", "set"), "patch"),
     "create": "create",
     "delete": "delete",

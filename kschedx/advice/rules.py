@@ -549,5 +549,5 @@ FIX_RULES: Final = (
 """All rules. The first one that a candidate breaks is given as the reason to leave it out."""
 
 
-REASON_BY_RULE: Final = {rule.name: rule.reason for rule in FIX_RULES}
+REASON_BY_RULE: Final = frozendict() | {rule.name: rule.reason for rule in FIX_RULES}
 """The sentence for users of each rule, by the rule's name."""

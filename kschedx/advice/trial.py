@@ -4,9 +4,11 @@ A search gives each fix a quick trial of its edits. A fix that reaches the card 
 from the commands that the user would run.
 """
 
+from __future__ import annotations
+
 import enum
 from collections.abc import Collection, Iterator, Sequence
-from typing import TYPE_CHECKING, NamedTuple, Self
+from typing import NamedTuple, Self
 
 from kschedx.advice.repetition import Repetition
 from kschedx.base.record import Record, replace
@@ -16,9 +18,7 @@ from kschedx.replay.simulate.outcome import Outcome
 from kschedx.rows.dips import dip_rows
 from kschedx.rows.naming import Naming
 from kschedx.rows.row import Row
-
-if TYPE_CHECKING:
-    from kschedx.changes.verdicts.risk import RiskKey
+lazy from kschedx.changes.verdicts.risk import RiskKey
 
 
 class Proof(enum.Enum):

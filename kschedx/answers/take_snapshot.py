@@ -48,6 +48,7 @@ from kschedx.output.reports.snapshot import SnapshotReport
 from kschedx.replay.engine.attempt import Attempt, Preemption
 from kschedx.replay.engine.scheduler import Ability
 from kschedx.replay.engine.traces import PluginResult
+lazy from kschedx.answers.question.live_use import with_metrics_to_save
 
 GATED_MESSAGE: Final = "Scheduling is blocked due to non-empty scheduling gates"
 """The message that an API server records for a pod with scheduling gates."""
@@ -85,8 +86,6 @@ def take_snapshot(  # noqa: PLR0913 - the options of the command
     would change a scheduling result.
     """
     if setup.read_metrics is not None:
-        from kschedx.answers.question.live_use import with_metrics_to_save
-
         snapshot = with_metrics_to_save(snapshot, setup)
     if setup.read_link_ends is not None:
         snapshot = setup.read_link_ends(snapshot, list(_link_ends_to_save(snapshot)))

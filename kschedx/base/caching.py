@@ -5,8 +5,6 @@ These caches compare arguments by identity or by equality instead. An argument m
 once it has been passed.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import wraps
 

@@ -39,7 +39,7 @@ _SHORT_PREFIXES: Final = (
     r"s\.(?=[A-Za-z\d]{24}\b)"
 )
 """Token prefixes that do not count after a dot or a hyphen, as they may be part of a name."""
-_TOKEN_SHAPES: Final = {
+_TOKEN_SHAPES: Final = frozendict() | {
     "Airtable": r"pat\w{14}\.[a-f\d]{64}[\w~=.-]*",
     "Alibaba Cloud": r"LTAI[A-Za-z\d]{20}\b",
     "Authress": r"(?:sc|ext|scauth|authress)_\w{5,30}\.\w{4,6}\.acc[_-][\w+/=.-]{30,}",

@@ -1,8 +1,7 @@
-"""References to values and classes whose modules are imported only when they are needed.
+"""References to classes that can be looked for without importing their modules.
 
-kschedx has tables with an entry for each kind of object, but most clusters have no Argo Rollouts or
-Volcano jobs. Importing the code for all entries would slow down every start. A table therefore
-holds `Deferred("package.module.Name")`, and the import happens on the first use of `.value`.
+Most clusters have no objects of Kueue or Volcano, and importing their code would slow down every
+start. A `lazy import` is not enough: `isinstance` or a lookup in a table would import the module.
 """
 
 import sys
@@ -14,24 +13,19 @@ from types import new_class
 from kschedx.base.record import Record
 
 
-class Deferred[T](Record, dict=True):
-    """A reference, by its dotted path, to a value that is imported on first use."""
+class DeferredClass[T](Record, dict=True):
+    """A reference to a class by its dotted path."""
 
     path: str
     """The module and the name in it, such as "kschedx.model.api.pod.Pod"."""
-
-    @cached_property
-    def value(self) -> T:
-        module, _, name = self.path.rpartition(".")
-        imported: T = getattr(import_module(module), name)
-        return imported
-
-
-class DeferredClass[T](Deferred[type[T]]):
-    """A reference to a class that can be used in lookups without importing the class."""
-
     base: type = object
     """The base class of the stand-in that `if_loaded` returns."""
+
+    @cached_property
+    def value(self) -> type[T]:
+        """The class. Its module is imported if necessary."""
+        imported: type[T] = getattr(import_module(self._module), self.name)
+        return imported
 
     @property
     def name(self) -> str:

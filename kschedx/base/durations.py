@@ -9,7 +9,7 @@ from typing import Final
 
 from kschedx.base.lazy_regex import lazy_compile
 
-NANOSECONDS_PER_UNIT: Final = {
+NANOSECONDS_PER_UNIT: Final = frozendict() | {
     "ns": 1,
     "us": 10**3,
     "µs": 10**3,  # U+00B5, the micro sign
@@ -19,7 +19,7 @@ NANOSECONDS_PER_UNIT: Final = {
     "m": 60 * 10**9,
     "h": 3600 * 10**9,
 }
-_SECONDS_PER_UNIT: Final = {
+_SECONDS_PER_UNIT: Final = frozendict() | {
     "ns": 1e-9,
     "us": 1e-6,
     "µs": 1e-6,

@@ -19,7 +19,7 @@ type Address[Step = str | int] = tuple[Step, ...]
 
 An `Address[str]` has no numbers: it writes an item of a list as "[NAME]" or "[INDEX]".
 """
-ABSENT: Final[Any] = object()
+ABSENT: Final = sentinel("ABSENT")
 """Stands for a value that does not exist. None cannot do that, because it stands for null."""
 _ITEM_KEYS: Final = ("name", "containerPort", "port", "mountPath", "devicePath", "topologyKey")
 """The fields that can hold the NAME of a list's item. Kubernetes uses them as merge keys."""

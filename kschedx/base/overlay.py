@@ -8,8 +8,6 @@ of changes, and not on the size of the mapping.
 A mapping that is passed to this module must not be modified afterwards. No value may be None.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import (
     Callable,

@@ -9,7 +9,7 @@ from collections.abc import Iterable
 from functools import lru_cache
 from typing import Final
 
-_TRANSLATIONS: Final = {
+_TRANSLATIONS: Final = frozendict() | {
     "**/": "(?:.*/)?",
     "**": ".*",
     "*": "[^/]*",
@@ -18,7 +18,7 @@ _TRANSLATIONS: Final = {
     "}": ")",
 }
 """The regular expression for each special token of a glob pattern."""
-_ANY_DEPTH_TRANSLATIONS: Final = {"**/": ".*/", "*": ".*", "?": "."}
+_ANY_DEPTH_TRANSLATIONS: Final = frozendict() | {"**/": ".*/", "*": ".*", "?": "."}
 """The translations that replace those above if wildcards may also match a slash."""
 MAX_WILDCARDS: Final = 6
 """The most wildcards in a pattern, so that no pattern takes long to match."""

@@ -94,7 +94,7 @@ class SearchKind(enum.StrEnum):
     """The search for fix 1 of the first entries in the list of all Pending pods."""
 
 
-_SHARES: Final = {
+_SHARES: Final = frozendict() | {
     SearchKind.BLAME: 1 / 2,
     SearchKind.MOVES: 1 / 40,
     SearchKind.NODE_POOL_CHANGES: 1 / 16,

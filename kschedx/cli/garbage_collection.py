@@ -6,10 +6,10 @@ while a snapshot is read, and skips the snapshot afterwards.
 """
 
 import gc
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
-if TYPE_CHECKING:
-    from kschedx.model.snapshot.snapshot import Snapshot
+lazy from kschedx.model.snapshot.on_demand import read_so_far
+lazy from kschedx.model.snapshot.snapshot import Snapshot
 
 _MIN_THRESHOLD: Final = 100_000
 """Minimum number of allocations between two garbage collections.
@@ -35,8 +35,6 @@ def resume_after_reading(snapshot: Snapshot) -> None:
     gc.freeze()
     # Indexing the cluster allocates more objects for each pod and node, which are not garbage
     # either. So collect less often in a larger cluster.
-    from kschedx.model.snapshot.on_demand import read_so_far
-
     object_count = sum(len(read_so_far(items)) for items in snapshot.objects.values())
     gc.set_threshold(max(_MIN_THRESHOLD, 10 * object_count))
     gc.enable()

@@ -82,15 +82,15 @@ COMMANDS: Final = (
     "rbac",
 )
 """The subcommands. "simulate-drain" is `simulate_drain` in `commands/simulate_drain.py`."""
-_FUNCTIONS: Final = {"try": "try_commands"}
+_FUNCTIONS: Final = frozendict() | {"try": "try_commands"}
 """The function and module of each subcommand whose own name is not valid in Python."""
-SETTINGS: Final = {"help_option_names": ["-h", "--help"], "max_content_width": 100}
+SETTINGS: Final = frozendict() | {"help_option_names": ["-h", "--help"], "max_content_width": 100}
 
 app = typer.Typer(
     add_completion=False,  # typer's own script for zsh would evaluate the names it is offered.
     pretty_exceptions_enable=False,
     rich_markup_mode=None,
-    context_settings=SETTINGS,
+    context_settings=dict(SETTINGS),
 )
 
 

@@ -4,8 +4,6 @@ Commands use this for large jobs with independent parts, such as simulating the 
 A forked child already has the cluster's objects in its memory, so only the results are pickled.
 """
 
-from __future__ import annotations
-
 import os
 import pickle
 import signal

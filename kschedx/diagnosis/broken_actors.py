@@ -48,6 +48,9 @@ from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.engine.attempt import Attempt
 from kschedx.replay.simulate.actors import ActorFailure, Actors
 from kschedx.replay.simulate.control_plane import ControlPlane
+lazy from kschedx.diagnosis.diagnoses.kubelet.sandbox import SandboxNotCreated
+lazy from kschedx.diagnosis.diagnoses.table import diagnose
+lazy from kschedx.diagnosis.investigation import leads_for
 
 _MAX_WORKLOADS: Final = 10
 """Maximum number of workloads whose Pending pods are investigated, the oldest first."""
@@ -107,9 +110,6 @@ class BrokenActors(Actors):
         views = cluster.nodes[node].pods if node in cluster.nodes else ()
         if not any(view.pod.pending for view in views):
             return None
-        from kschedx.diagnosis.diagnoses.kubelet.sandbox import SandboxNotCreated
-        from kschedx.diagnosis.investigation import leads_for
-
         # A pod with hostNetwork does not use the network plugin.
         oldest_first = sorted(
             (view for view in views if not view.pod.spec.host_network), key=_creation_order
@@ -239,8 +239,6 @@ class BrokenActors(Actors):
         In each pair, the first item is the `_similarity_key` of the pods that the actor has failed,
         or None if it fails all pods.
         """
-        from kschedx.diagnosis.diagnoses.table import diagnose
-        from kschedx.diagnosis.investigation import leads_for
 
         def failures_of(need: Need, evidence: Evidence) -> list[ActorFailure]:
             leads = leads_for(need, evidence)

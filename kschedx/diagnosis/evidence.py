@@ -10,7 +10,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Hashable, Iterable, Sequence, Set
 from functools import cache, cached_property, partial
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from kschedx.base.record import Record, replace
 from kschedx.base.words import join_few_names
@@ -72,10 +72,9 @@ from kschedx.replay.engine.causes.placement import FailedRequirement, NodeAffini
 from kschedx.replay.engine.causes.room import InsufficientResource
 from kschedx.replay.engine.scheduler import Scheduler
 from kschedx.replay.simulate.outcome import Outcome
-
-if TYPE_CHECKING:
-    from kschedx.replay.autoscalers.autoscaler import Autoscaler
-    from kschedx.replay.simulate.waiting_forecast import WaitingForecast
+lazy from kschedx.diagnosis.autoscaling.events import report_with_events
+lazy from kschedx.replay.autoscalers.autoscaler import Autoscaler
+lazy from kschedx.replay.simulate.waiting_forecast import WaitingForecast
 
 _ROOM_IS_BEING_FREED: Final = (Situation.PREEMPTION_WILL_HELP, Situation.WAITING_FOR_TERMINATING)
 """The situations in which other pods are about to leave, and make room for the pod."""
@@ -341,8 +340,6 @@ class Evidence(Record, dict=True):
             # The pod lacks more than a node, such as a bound claim. So the autoscaler is worth
             # mentioning only if it would add a node.
             return ScaleUpReport(forecast) if forecast and forecast.expected_node else None
-        from kschedx.diagnosis.autoscaling.events import report_with_events
-
         return report_with_events(forecast, self.target_pools, self.waited_seconds)
 
     @cached_property

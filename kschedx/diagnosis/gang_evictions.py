@@ -27,7 +27,7 @@ _ALTERNATIVE_REASONS: Final = (evictions.PluginRefuses, evictions.NoPluginAllows
 """Causes that only say that a plugin offers no other way to a pod, if the pod has further ones."""
 _FURTHER_RULE: Final = 3
 """The rank of a rule that protects a pod which an earlier rule protects already."""
-_PURPOSES: Final = {
+_PURPOSES: Final = frozendict() | {
     "preempt": "which evicts within a queue",
     "reclaim": "which evicts from other queues",
 }

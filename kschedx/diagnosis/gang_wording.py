@@ -6,8 +6,6 @@ labelled rows with the numbers, and an *outlook*, which says what happens if nob
 outlook `STAYS` means "It will not fix itself."
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 

@@ -6,8 +6,6 @@ such session, and `explain_group` turns the result into a `GroupExplanation`, wi
 "only 3 of the 4 pods that it needs would start".
 """
 
-from __future__ import annotations
-
 import enum
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
@@ -74,7 +72,7 @@ class GroupState(enum.Enum):
         return self.is_problem or self is GroupState.MAKES_ROOM
 
 
-_VERBS: Final = {
+_VERBS: Final = frozendict() | {
     GroupState.STARTS: "starts",
     GroupState.RUNS: "runs",
     GroupState.FINISHED: "has finished",

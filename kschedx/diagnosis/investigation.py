@@ -11,7 +11,7 @@ the answer, and the labelled rows below it. A row that is a *detail* is shown on
 
 from collections.abc import Hashable, Iterable, Iterator, Sequence
 from functools import cached_property, partial
-from typing import TYPE_CHECKING, Final, Literal
+from typing import Final, Literal
 
 from kschedx.base.record import replace
 from kschedx.base.words import join_all
@@ -65,11 +65,15 @@ from kschedx.model.cluster.wording.statements import Statement
 from kschedx.model.cluster.workloads.ownership import is_one_per_node
 from kschedx.model.snapshot.snapshot import key_of
 from kschedx.rows.row import Label, Row, fit_rows_to_card
-
-if TYPE_CHECKING:
-    from kschedx.diagnosis.history.culprit import Culprit
-    from kschedx.diagnosis.obstacles.hindrance import FoundObstacle
-    from kschedx.diagnosis.obstacles.in_cluster import ObstacleSearch
+lazy from kschedx.diagnosis.history.culprit import Culprit, culprit_of
+lazy from kschedx.diagnosis.history.reported import reported_culprit
+lazy from kschedx.diagnosis.obstacles.hindrance import FoundObstacle
+lazy from kschedx.diagnosis.obstacles.in_cluster import ObstacleSearch
+lazy from kschedx.diagnosis.obstacles.wording import (
+    decisive_first,
+    later_obstacle_rows,
+    second_obstacle_clause,
+)
 
 _MAX_DEPTH: Final = 3
 """The length of the longest chain: a pod, the agent that it waits for, and what that waits for.
@@ -96,8 +100,6 @@ class Investigation(TracedDiagnosis):
 
     @cached_property
     def obstacle_search(self) -> ObstacleSearch:
-        from kschedx.diagnosis.obstacles.in_cluster import ObstacleSearch
-
         return ObstacleSearch(self.evidence, self.diagnosis)
 
     @cached_property
@@ -123,8 +125,6 @@ class Investigation(TracedDiagnosis):
     def _later_obstacle_clause(self) -> str:
         if len(self.obstacles) <= 1:
             return ""
-        from kschedx.diagnosis.obstacles.wording import second_obstacle_clause
-
         return second_obstacle_clause(self.obstacles)
 
     @cached_property
@@ -140,15 +140,11 @@ class Investigation(TracedDiagnosis):
             and self.decisive_lead.deepest_actor_lead.code == "actor-broken"
         ):
             return None
-        from kschedx.diagnosis.history.culprit import culprit_of
-
         blamed = self.obstacles[0].culprit if self.obstacles else ()
         in_template = join_all([change.action_text for change in blamed if change.field])
         culprit = culprit_of(self.evidence, self.displacement, in_template)
         if culprit or blamed or not self.evidence.lacks_nodes_or_pods:
             return culprit
-        from kschedx.diagnosis.history.reported import reported_culprit
-
         return reported_culprit(self.obstacle_search)
 
     @property
@@ -216,8 +212,6 @@ class Investigation(TracedDiagnosis):
         lead = self._headline_lead
         cause, further = self.cause, autoscaler_clause or self._later_obstacle_clause
         if further and not (autoscaler_clause or lead):
-            from kschedx.diagnosis.obstacles.wording import decisive_first
-
             cause, further = decisive_first(cause, further, self.obstacles)
         is_declared = self._is_lead_declared
         nodes_differ = len(self.evidence.remaining_groups) > 1
@@ -330,8 +324,6 @@ class Investigation(TracedDiagnosis):
             rows.append(self._preemptions.row)
         rows += blame_rows
         if len(self.obstacles) > 1:
-            from kschedx.diagnosis.obstacles.wording import later_obstacle_rows
-
             rows += later_obstacle_rows(self.obstacles, Label.CHANGED)
         return fit_rows_to_card(
             map(self._hide_unexpected_preemption, rows), keep=(Label.PREEMPTION,)

@@ -24,8 +24,13 @@ from kschedx.model.cluster.workloads.ownership import is_one_per_node
 from kschedx.model.cluster.workloads.workload_progress import has_unseen_change
 from kschedx.model.ecosystem.gates import known_gate
 from kschedx.replay.autoscalers.scale_up import Obstacle
+lazy from kschedx.diagnosis.diagnoses.scheduler.not_replayed import shown_state
+lazy from kschedx.diagnosis.diagnoses.scheduler.recorded_reasons import (
+    resources_exceeding_every_node,
+)
+lazy from kschedx.diagnosis.diagnoses.scheduler.shown_states import StateKind
 
-_SHARED_FACTS: Final[Mapping[str, str]] = {
+_SHARED_FACTS: Final[Mapping[str, str]] = frozendict() | {
     # A pod that has a node
     "rejected-by-kubelet": "error",
     "being-deleted": "",
@@ -150,12 +155,6 @@ def _state_shown_by_input(evidence: Evidence, _: Any) -> Hashable:
     That is the field that shows the pod's state, or else the main reasons in the scheduler's
     message. For a pod that has a node, the reasons of its Warnings count too.
     """
-    from kschedx.diagnosis.diagnoses.scheduler.not_replayed import shown_state
-    from kschedx.diagnosis.diagnoses.scheduler.recorded_reasons import (
-        resources_exceeding_every_node,
-    )
-    from kschedx.diagnosis.diagnoses.scheduler.shown_states import StateKind
-
     pod = evidence.pod
     shown = shown_state(evidence)
     recorded = evidence.recorded_message
@@ -229,7 +228,7 @@ def _has_unseen_change(evidence: Evidence, _: Any) -> Hashable:
     return evidence.subject and has_unseen_change(evidence.subject.item)
 
 
-_FURTHER_VALUES: Final[Mapping[str, Callable[[Evidence, Any], Hashable]]] = {
+_FURTHER_VALUES: Final[Mapping[str, Callable[[Evidence, Any], Hashable]]] = frozendict() | {
     "being-deleted": lambda _, diagnosis: bool(diagnosis.node),
     "image-not-pulled": _error_of_kubelet,
     "container-not-created": _error_of_kubelet,

@@ -109,7 +109,7 @@ _CAPACITY_CAUSES: Final = (
 )
 """The causes that mean that a resource is used up or taken, such as cpu or a host port."""
 CAPACITY_CODES: Final = frozenset(cause.code for cause in _CAPACITY_CAUSES)
-_SITUATION_OF_HELD_POD: Final[dict[type[Cause], Situation]] = {
+_SITUATION_OF_HELD_POD: Final[frozendict[type[Cause], Situation]] = frozendict() | {
     SchedulerNotServed: Situation.SCHEDULER_NOT_SERVED,
     SchedulingGated: Situation.HELD_BY_GATES,
 }

@@ -65,6 +65,10 @@ from kschedx.model.snapshot.field_path import ManifestField
 from kschedx.model.snapshot.snapshot import key_of
 from kschedx.replay.simulate.control_plane import ControlPlane
 from kschedx.rows.row import Label, Row
+lazy from kschedx.advice.searches.manifests import with_corrected_origins
+lazy from kschedx.advice.searches.origin import corrected_values, fixes_for_origin
+lazy from kschedx.findings.gitops_objects import gitops_findings
+lazy from kschedx.findings.raised_requests import with_raised_request_blamed
 
 Find = Callable[..., tuple[list[Finding], SimulatedApply]]
 """The function `find`, with its first two arguments already bound."""
@@ -104,8 +108,6 @@ def find(
     findings = _with_variables_doubted(findings, manifests, _depends_on_field_value)
     findings = _with_variables_doubted(findings, plan.base, _is_refused_change)
     if manifests.gitops_objects:
-        from kschedx.findings.gitops_objects import gitops_findings  # most manifests have none
-
         findings += gitops_findings(manifests, plan.before)
     return [*findings, *unchecked_input(plan.unchecked, analysis.decided_by_kueue)], applied
 
@@ -117,8 +119,6 @@ def _make_findings(
     issues = with_origins(result, applied)
     if not (with_fixes and any(issue.objects for issue in issues)):
         return [finding_of(*group) for group in group_by_origin(issues)]
-    from kschedx.advice.searches.manifests import with_corrected_origins  # rarely needed
-
     # Look for mistakes in the manifests, such as a typo, whose correction removes an issue.
     issues_with_corrections = with_corrected_origins(result, applied.plan, issues)
     shared_search = OriginCache(applied)
@@ -148,8 +148,6 @@ def add_fixes(finding: Finding, *, lacks_node: bool = False) -> Finding:
         assessed = assess_alone(finding.facts.rollout, find_issues)
         finding = replace(finding, facts=AssessedRollout(assessed))
     if finding.facts or corrected or lacks_node:
-        from kschedx.advice.searches.origin import corrected_values, fixes_for_origin  # slow
-
         advice = fixes_for_origin(
             finding, search, corrected, is_cluster_assumed=is_cluster_assumed, lacks_node=lacks_node
         )
@@ -162,8 +160,6 @@ def add_fixes(finding: Finding, *, lacks_node: bool = False) -> Finding:
             isinstance(finding.facts, AssessedRollout)
             and finding.facts.result.worst_rollout.outcome.is_problem
         ):
-            from kschedx.findings.raised_requests import with_raised_request_blamed
-
             result = finding.facts.result
             finding = with_raised_request_blamed(_refine_stuck_rollout(finding, fixes), result)
     return replace(finding, facts=None, search=None)

@@ -16,6 +16,7 @@ from kschedx.input.files.sources import STDIN_NAME
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.snapshot.field_path import ManifestField
 from kschedx.model.snapshot.snapshot import Source
+lazy from kschedx.input.files.field_positions import ManifestText
 
 
 def places_of(manifests: Manifests) -> dict[ObjectName, Source | None]:
@@ -38,9 +39,6 @@ def with_fields(findings: Iterable[Finding], manifests: Manifests) -> Iterator[F
     That is the first of the finding's candidate fields (`suspect_fields`) that the manifests
     contain. A finding without such a field keeps the one that it has.
     """
-    # This imports PyYAML, which JSON input does not otherwise need.
-    from kschedx.input.files.field_positions import ManifestText
-
     # With --stdin-filename, only `with_real_positions` has the real line numbers.
     as_read = manifests.with_real_positions or manifests
     sources = places_of(as_read)

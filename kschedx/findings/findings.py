@@ -10,7 +10,7 @@ from __future__ import annotations
 import hashlib
 from collections.abc import Iterable, Iterator
 from enum import StrEnum
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import Any, NamedTuple
 
 from kschedx.advice.fix import Fix
 from kschedx.advice.fixes import RejectedFix
@@ -29,10 +29,9 @@ from kschedx.model.snapshot.field_path import ManifestField
 from kschedx.model.snapshot.snapshot import Source
 from kschedx.rows.effects import effect_sentence
 from kschedx.rows.row import Label, Row
-
-if TYPE_CHECKING:
-    from kschedx.advice.remedies.corrections.corrected import CorrectionResult
-    from kschedx.advice.searches.origin_cache import OriginCache
+lazy from kschedx.advice.harm import is_deep_cut
+lazy from kschedx.advice.remedies.corrections.corrected import CorrectionResult
+lazy from kschedx.advice.searches.origin_cache import OriginCache
 
 
 class Severity(StrEnum):
@@ -59,8 +58,6 @@ class FindingMixin:
     @property
     def fix(self: Any) -> Fix | None:
         """The first fix that the author of the manifests can make alone, or else the first fix."""
-        from kschedx.advice.harm import is_deep_cut
-
         fixes: list[Fix] = [fix for fix in self.fixes if not fix.is_detail]
         # Scripts apply this fix unseen. So if more nodes would do, avoid a fix that cuts a request
         # by more than half.

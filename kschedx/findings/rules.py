@@ -278,7 +278,7 @@ RULES: Final = (
     ),
 )
 """All rules, in the order in which SARIF and the docs list them."""
-RULE_BY_CODE: Final = {rule.code: rule for rule in RULES}
+RULE_BY_CODE: Final = frozendict() | {rule.code: rule for rule in RULES}
 """The rules by their codes."""
 RULE_OF_TOPIC: Final = {rule.topic: rule for rule in RULES} | {
     RiskTopic.UNFILLED_VALUE: RULE_BY_CODE["never-starts"],

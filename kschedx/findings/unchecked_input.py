@@ -26,12 +26,17 @@ from kschedx.model.cluster.wording.printed_commands import pipe_into_check_comma
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.snapshot.snapshot import Source
 from kschedx.rows.row import Label, Row
+lazy from kschedx.advice.pipeline import single_manual_fix
 
 _CREATED_BY_OPERATOR: Final = "only an operator knows the pods of a custom resource"
-_REASON_BY_KIND: Final = {"ApplicationSet": "the Applications that it generates are not rendered"}
+_REASON_BY_KIND: Final = frozendict() | {
+    "ApplicationSet": "the Applications that it generates are not rendered"
+}
 """The reason to give instead of `_CREATED_BY_OPERATOR`, by the kind of the custom resource."""
 _CHECK_ITS_WORKLOADS: Final = "once it is deployed, check its pods with kschedx why"
-_REMEDY_BY_KIND: Final = {"ApplicationSet": "name its file or folder, so that it is rendered"}
+_REMEDY_BY_KIND: Final = frozendict() | {
+    "ApplicationSet": "name its file or folder, so that it is rendered"
+}
 """The remedy to give instead of `_CHECK_ITS_WORKLOADS`, by the kind of the custom resource."""
 _FIX_FOR_MISSING_PATH: Final = (
     "Restore that path, remove its entry, or leave this part out with --exclude"
@@ -92,8 +97,6 @@ def _with_remedy(finding: Finding, remedy: str) -> Finding:
 
 def _with_fix(finding: Finding, action: str, result: str) -> Finding:
     """Return the finding with one manual fix: what to do, and what that achieves."""
-    from kschedx.advice.pipeline import single_manual_fix  # slow, and rarely needed
-
     return replace(finding, fixes=(single_manual_fix(action, result),))
 
 

@@ -6,17 +6,20 @@ properties. Annotate a field as `Hidden[int]` to leave it out, and decorate a me
 a value in the words of the second type, which `RolloutOutcome.of` gives.
 """
 
-from __future__ import annotations
+from collections.abc import Callable, Mapping
+from typing import Annotated, Any, Final, TypeVar
 
-from collections.abc import Mapping
-from typing import TYPE_CHECKING, Annotated, Any, Final, TypeVar
 
-if TYPE_CHECKING:
-    published = property  # Type checkers give special treatment only to `property` itself.
-else:
+class published[Value](property):  # noqa: N801  # used like `property`
+    """A decorator like `property`, whose value is also included in JSON reports."""
 
-    class published(property):  # noqa: N801  # used like `property`
-        """A decorator like `property`, whose value is also included in JSON reports."""
+    # These only tell type checkers the type of the value.
+    def __init__(self, getter: Callable[[Any], Value]) -> None:
+        super().__init__(getter)
+
+    def __get__(self, instance: Any, owner: type | None = None) -> Value:  # type: ignore[override]
+        value: Value = super().__get__(instance, owner)
+        return value
 
 
 T = TypeVar("T")

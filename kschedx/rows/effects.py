@@ -22,14 +22,14 @@ from kschedx.replay.simulate.events import Disruption
 HEADINGS: Final = ("READY PODS", "NOW", "LOWEST", "AT THE END")
 _MAX_LINES: Final = 8
 """The most workloads that the table shows without --details."""
-_DISRUPTIONS: Final = {
+_DISRUPTIONS: Final = frozendict() | {
     Disruption.EVICTED: "evicted",
     Disruption.PREEMPTED: "preempted",
     Disruption.DELETED: "deleted",
     Disruption.TAINTED: "evicted by a taint",
     Disruption.NODE_LOST: "lost with a node",
 }
-_HARMS: Final[Mapping[tuple[str, str], Callable[[Effect], object]]] = {
+_HARMS: Final[Mapping[tuple[str, str], Callable[[Effect], object]]] = frozendict() | {
     ("stays down", "stay down"): lambda effect: (
         effect.ends_with_fewer_pods and not effect.after.max
     ),

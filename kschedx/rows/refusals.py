@@ -26,7 +26,7 @@ from kschedx.model.cluster.wording.units import Unit
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.rows.row import Label, Row
 
-_CLASSES: Final[dict[str, type[Object]]] = {
+_CLASSES: Final[frozendict[str, type[Object]]] = frozendict() | {
     "priority-class-missing": PriorityClass,
     "runtime-class-missing": RuntimeClass,
 }

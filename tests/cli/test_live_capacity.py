@@ -119,10 +119,8 @@ def test_missing_metrics_are_not_taken_for_idle_pods(
     assert notes_on_use(report) == notes
 
 
-def test_a_large_cluster_is_not_asked_for_metrics(
-    serve: Serve, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.setattr(live_use, "MAX_PODS", 3)
+def test_a_large_cluster_is_not_asked_for_metrics(serve: Serve, replace_in_kschedx) -> None:
+    replace_in_kschedx(live_use, "MAX_PODS", 3)
     asked = serve()
 
     assert notes_on_use(report_of()) == ["use is not checked: metrics are read for at most 3 pods"]

@@ -25,7 +25,8 @@ QUOTA = {
 
 
 def shorten_rollouts(monkeypatch):
-    monkeypatch.setitem(work._SHARES, work.SearchKind.ROLLOUT_OF_FIX, 1 / 10_000)
+    shares = work._SHARES | {work.SearchKind.ROLLOUT_OF_FIX: 1 / 10_000}
+    monkeypatch.setattr(work, "_SHARES", shares)
 
 
 def why(folder: Path, *options: str, evictions: bool = False) -> None:

@@ -52,6 +52,13 @@ def test_an_answer_loads_only_the_libraries_that_it_needs() -> None:
     ] == []
 
 
+@pytest.mark.parametrize(("options", "most"), [([], 965), (["--no-fixes"], 770)])
+def test_a_small_why_loads_a_limited_number_of_modules(options: list[str], most: int) -> None:
+    question = ["why", "deploy/checkout", "-n", "shop", "-f", "example:idle", *options]
+
+    assert sum(name.startswith("kschedx") for name in modules_loaded_by(question)) <= most
+
+
 def test_a_command_in_plain_words_loads_no_parser_for_bash() -> None:
     loaded = loaded_by(["try", "-f", "example:upgrade", "kubectl", "get", "nodes"])
 
@@ -156,6 +163,9 @@ def test_empty_lists_of_a_live_cluster_load_none_of_them_either(tmp_path):
 
     assert "kschedx.output.render.text.why" in loaded  # so the cluster was read
     assert list(filter(OPTIONAL.search, loaded)) == []
+    # Of the official client, only the connection pool is needed.
+    assert "kubernetes.client.rest" in loaded
+    assert sum(name.startswith("kubernetes") for name in loaded) <= 10
 
 
 @pytest.mark.parametrize("example", ["devices", "gang", "kueue"])

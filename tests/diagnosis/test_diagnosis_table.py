@@ -226,7 +226,7 @@ def test_each_proposer_is_in_the_table_for_the_diagnoses_that_it_declares():
         for kind in (*pod_diagnoses(), *WORKLOAD_DIAGNOSES)
     }
 
-    listed = {code: f"{proposers.__name__}.{name}" for code, name in PROPOSERS.items()}
+    listed = {code: f"{each().__module__}.{each().__name__}" for code, each in PROPOSERS.items()}
     assert listed == {code: name for code, name in nearest.items() if name}
 
 

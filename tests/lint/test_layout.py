@@ -6,6 +6,7 @@ from collections import Counter
 from collections.abc import Iterator
 from functools import cache
 from graphlib import CycleError, TopologicalSorter
+from importlib import import_module
 from pathlib import Path
 from typing import NamedTuple
 
@@ -141,7 +142,7 @@ def module_name(path: Path) -> str:
 
 
 def test_no_modules_import_each_other() -> None:
-    """Imports inside functions and for type checkers count as well."""
+    """Lazy imports count as well."""
     paths = {module_name(path): path for path in modules(PACKAGE)}
     imported = {
         name: {
@@ -150,10 +151,14 @@ def test_no_modules_import_each_other() -> None:
         }
         for name, path in paths.items()
     }
-    # The types are recursive: a Pod has facts, and one of them is the Pod of a dry run.
-    imported["kschedx.model.api.facts"] -= {
-        f"kschedx.model.api.{name}" for name in ("additions", "pod_links", "saved_facts")
-    }
+    # Some entries of these two tables combine what other entries propose, and so ask the table.
+    for user, used in (
+        ("node_search.edit_sets", "table"),
+        ("refusal_search", "table"),
+        ("diagnosis_steps.conditions", "diagnosis_steps.table"),
+        ("diagnosis_steps.scheduler.volcano", "diagnosis_steps.proposals"),
+    ):
+        imported[f"kschedx.advice.remedies.{user}"].remove(f"kschedx.advice.remedies.{used}")
 
     assert any(names & paths.keys() for names in imported.values())
     assert cycle_in(imported) == []
@@ -352,19 +357,21 @@ REMEDY_FOLDER = PACKAGE / "advice" / "remedies"
 REMEDY_TESTS = ROOT / "tests" / "advice" / "remedies"
 
 
+def remedy_modules() -> list[Path]:
+    defines_remedy = re.compile(r"^REMEDY\b", re.MULTILINE)
+    return [path for path in modules(REMEDY_FOLDER) if defines_remedy.search(path.read_text())]
+
+
 def test_every_remedy_is_in_the_table() -> None:
     """A remedy that the table does not list is never asked."""
-    written = [
-        module_name(path).removeprefix("kschedx.advice.remedies.")
-        for path in modules(REMEDY_FOLDER)
-        if re.search(r"^REMEDY\b", path.read_text(), re.MULTILINE)
-    ]
+    written = [import_module(module_name(path)).REMEDY for path in remedy_modules()]
 
-    assert sorted(entry.module for entry in REMEDIES) == sorted(written)
+    assert sorted(id(entry.remedy()) for entry in REMEDIES) == sorted(map(id, written))
 
 
 def test_each_remedy_has_one_test_file() -> None:
     """The file of a remedy with a folder has the name of that folder."""
-    expected = {f"test_{entry.module.partition('.')[0]}.py" for entry in REMEDIES}
+    tops = (path.relative_to(REMEDY_FOLDER).parts[0] for path in remedy_modules())
+    expected = {f"test_{top.removesuffix('.py')}.py" for top in tops}
 
     assert {path.name for path in REMEDY_TESTS.glob("test_*.py")} == expected

@@ -56,7 +56,9 @@ def rows(items):
     )
 
 
-def test_figures_equal_those_of_kubectl_top(binaries, kubectl, tmp_path, monkeypatch):
+def test_figures_equal_those_of_kubectl_top(
+    binaries, kubectl, tmp_path, monkeypatch, replace_in_kschedx
+):
     spec = pod_spec(900)
     spec["containers"].append({"name": "proxy", "image": "proxy:1"})
     pods = [
@@ -91,7 +93,7 @@ def test_figures_equal_those_of_kubectl_top(binaries, kubectl, tmp_path, monkeyp
         wait_until(lambda: bool(top("-A")), "the metrics API is not served")
         printed, text = top("-n", "prod", "--no-headers"), top("-A")
         saved = read_files([Document("saved", ask("snapshot", "-").out.encode())])
-        monkeypatch.setattr(metrics, "read_metrics", recording)
+        replace_in_kschedx(metrics, "read_metrics", recording)
         assert ask("why", "prod/waits").code == 0
 
     pasted = read_files([Document("top", text)], added_to="default")

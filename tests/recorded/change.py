@@ -13,6 +13,7 @@ from unittest import mock
 
 from kschedx.answers.any_change import script
 from kschedx.base.record import replace
+from tests.patching import replaced
 from tests.questions import Answer, ask
 
 APPLY = "kubectl apply -f change.yaml"
@@ -153,7 +154,7 @@ def _answer(change, options):
             reports[key] = simulate(snapshot, commands, setup, settings, *others)
         return reports[key]
 
-    with mock.patch.object(script, "try_script", simulate_once):
+    with replaced(script, "try_script", simulate_once):
         return change.ask("--complete", *options)
 
 

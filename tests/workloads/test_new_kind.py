@@ -45,10 +45,9 @@ def package_with_toy(folder, *, controller):
     add_to_table(package / "model/snapshot/kinds.py", "Kind(Job,", import_type, row)
     if controller:
         shutil.copy(TOY / "toyset_controller.py", package / "replay/simulate/controllers/toyset.py")
-        row = 'ToySet: _named("toyset.ToySetController")'
-        add_to_table(
-            package / "replay/simulate/controllers/kinds.py", "DaemonSet:", import_type, row
-        )
+        imports = f"{import_type}\nlazy from kschedx.replay.simulate.controllers import toyset"
+        row = "ToySet: lambda: toyset.ToySetController"
+        add_to_table(package / "replay/simulate/controllers/kinds.py", "DaemonSet:", imports, row)
     return folder
 
 

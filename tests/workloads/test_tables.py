@@ -11,7 +11,7 @@ from kschedx.replay.simulate.controllers.kinds import CONTROLLERS
 
 def test_every_workload_kind_has_a_controller():
     assert set(CONTROLLERS) == {*WORKLOADS, NamedPods}
-    assert all(issubclass(each.value, Controller) for each in CONTROLLERS.values())
+    assert all(issubclass(each(), Controller) for each in CONTROLLERS.values())
 
 
 def controller_kind(api_version, kind):

@@ -60,8 +60,15 @@ from kschedx.model.ecosystem.owner_kind import ANTI_AFFINITY, NODE_AFFINITY, REP
 from kschedx.model.ecosystem.pod_replacement import REPLACEMENTS, UNKNOWN_OPERATOR
 from kschedx.model.snapshot.kinds import WORKLOADS_BY_NAME
 from kschedx.rows.row import Label, Row
+lazy from kschedx.advice.commands.resource_patch import (
+    ResourceFields,
+    changed_settings,
+    resource_patch,
+)
+lazy from kschedx.model.cluster.admission.kueue_webhook import refused_by_kueue
+lazy from kschedx.model.ecosystem.kueue_integrations import integration_of
 
-_EFFECT_ROWS: Final = {
+_EFFECT_ROWS: Final = frozendict() | {
     TakesEffect.IN_NEW_RUN: Row(Label.NOTE, "takes effect only in a new run"),
     TakesEffect.AFTER_RESTART: Row(Label.NOTE, "takes effect when you restart the machine"),
     TakesEffect.BY_RESTARTING: Row(Label.HARM, "stops the application, and starts it again"),
@@ -238,9 +245,6 @@ def _is_refused_by_kueue(step: Step, item: Object, scope: FixScope) -> bool:
     """Return whether Kueue's webhook would refuse the step's patch of `item`."""
     if QUEUE_LABEL not in item.metadata.labels:
         return False
-    from kschedx.model.cluster.admission.kueue_webhook import refused_by_kueue
-    from kschedx.model.ecosystem.kueue_integrations import integration_of
-
     after = (
         apply_patch(item, step.patch)
         if integration_of(item.kind_name).has_fixed_pod_shape
@@ -321,8 +325,6 @@ def _redirect_to_custom_resource(
     can_patch = _is_patch_enough(operated, scope) and is_pods_owner and edits
     # A resource that has a controller of its own gets no patch, as that could revert it.
     if can_patch and resource and not resource.metadata.controller:
-        from kschedx.advice.commands.resource_patch import resource_patch
-
         part = part_name_of(operated, pod)
         patch = resource_patch(resource, part, pod, edits)
         if len(edits) > 1:
@@ -439,8 +441,6 @@ def _resource_change(
 
     `rule_fields` are the resource's fields that state the changed node rules, if those are known.
     """
-    from kschedx.advice.commands.resource_patch import ResourceFields, changed_settings
-
     owner_kind = operated.owner_kind
     pod = scope.pod
     snapshot = scope.cluster.snapshot

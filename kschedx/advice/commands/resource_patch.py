@@ -9,8 +9,6 @@ set, and `pod_spec_path` is the path of its embedded pod spec, or empty. A field
 resource sets it.
 """
 
-from __future__ import annotations
-
 import copy
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any

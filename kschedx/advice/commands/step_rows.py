@@ -32,7 +32,7 @@ from kschedx.model.cluster.workloads.ownership import manifest_pod_spec, pod_own
 from kschedx.model.snapshot.kinds import POD_SPEC_PATHS, WORKLOADS_BY_NAME
 from kschedx.rows.row import Label, Row
 
-_WHAT_TO_RECREATE: Final = {
+_WHAT_TO_RECREATE: Final = frozendict() | {
     "Pod": "the pod",
     "ResourceClaim": "the claim",
     "ResourceClaimTemplate": "the claim template and the pod",

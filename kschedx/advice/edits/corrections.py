@@ -33,6 +33,7 @@ from kschedx.model.snapshot.admission.unread_fields import with_start_in_templat
 from kschedx.model.snapshot.kinds import POD_SPEC_PATHS
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.rows.row import Label, Row
+lazy from kschedx.model.snapshot.admission import references
 
 
 class CorrectNodeLabel(MeantLabel, PodEdit):
@@ -96,8 +97,6 @@ class CorrectValue(MeantValue, PodEdit):
     def document_to_patch(self, item: Object, snapshot: Snapshot) -> Any:
         if not item.metadata.facts.references:
             return super().document_to_patch(item, snapshot)
-        from kschedx.model.snapshot.admission import references  # only a snapshot file has them
-
         saved = references.saved_references(item, snapshot)
         return references.as_sparse_document(saved, POD_SPEC_PATHS.get(item.kind_name, ""))
 
@@ -105,8 +104,6 @@ class CorrectValue(MeantValue, PodEdit):
         changed = super().apply_to_workload(workload)
         if not (saved := workload.metadata.facts.references):
             return changed
-        from kschedx.model.snapshot.admission import references
-
         patch = self.patch_operations(references.as_sparse_document(saved, ""), "")
         pointers = {operation["path"] for operation in patch}
         if not pointers:

@@ -7,8 +7,6 @@ An edit is one change within a fix (see `edit.py`). Its `apply...` methods make 
 `message` and `describe` put it in words, and `step` gives the user the command for it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from typing import ClassVar, Final, Self, cast
 

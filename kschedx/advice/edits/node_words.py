@@ -9,7 +9,7 @@ from kschedx.model.ecosystem.node_kinds import MACHINE_LABELS, OS_LABELS, POOL_L
 
 NEW_DOMAIN_PREFIX: Final = "another-than-"
 """The prefix of a made-up label value for a new zone or other domain: "another-than-zone-a"."""
-ROUND_AMOUNTS: Final = {CPU: 1000, MEMORY: 1 << 30, EPHEMERAL_STORAGE: 1 << 30}
+ROUND_AMOUNTS: Final = frozendict() | {CPU: 1000, MEMORY: 1 << 30, EPHEMERAL_STORAGE: 1 << 30}
 """The steps to which the size of a new node is rounded up: whole cores, and whole Gi."""
 
 

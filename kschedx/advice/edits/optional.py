@@ -6,14 +6,10 @@ faster. Code can still recognize such an edit, which is one change that a fix pr
     isinstance(edit, DELETE_DEVICE_CLAIM.if_loaded)
 """
 
-from __future__ import annotations
-
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from kschedx.base.deferred import DeferredClass
-
-if TYPE_CHECKING:
-    from kschedx.advice.edits import devices
+lazy from kschedx.advice.edits import devices
 
 
 def _lazy_class(name: str) -> DeferredClass[Any]:

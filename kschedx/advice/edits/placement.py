@@ -7,8 +7,6 @@ programs), `describe` (the text for people) and `proviso` (a condition that only
 judge).
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from typing import ClassVar, Final, Self
 

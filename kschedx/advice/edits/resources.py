@@ -5,8 +5,6 @@ in `edit.py` documents the methods that the classes override. The lowering of a 
 cut. Amounts are integers: millicores for cpu, and whole units (such as bytes) otherwise.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections.abc import Callable, Iterator, Sequence
 from functools import lru_cache

@@ -44,6 +44,7 @@ from kschedx.model.snapshot.admission.unread_fields import UnreadFields
 from kschedx.model.snapshot.kinds import BY_TYPE
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.rows.row import Label, Row
+lazy from kschedx.model.snapshot.admission.field_owners import field_owners
 
 # The edit that takes back the last change of a workload.
 
@@ -168,8 +169,6 @@ def _was_patched(workload: Workload, snapshot: Snapshot) -> bool:
 
     Helm's rollback then fails. The "f:" keys are those of the object's managedFields.
     """
-    from kschedx.model.snapshot.admission.field_owners import field_owners
-
     spec = field_owners(workload, snapshot).others.get("f:template", {}).get("f:spec", {})
     return "f:containers" in spec
 

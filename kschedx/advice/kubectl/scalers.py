@@ -23,6 +23,7 @@ from kschedx.model.cluster.workloads.ownership import pods_of
 from kschedx.model.ecosystem.replica_scalers import HPA, scaler_behind
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.rows.row import Label, Row
+lazy from kschedx.model.cluster.workloads.scaler_measures import deciding_measure
 
 
 class ScalerEdit(NamedTuple):
@@ -77,8 +78,6 @@ def lower_maximum_rows(
     yield Row(Label.HARM, f"{name} cannot grow beyond {limit} in any later peak")
     if not isinstance(item, Workload):
         return
-    from kschedx.model.cluster.workloads.scaler_measures import deciding_measure
-
     measure = deciding_measure(scaler, item, snapshot)
     if measure is None or measure.ratio_to_target is None:
         return

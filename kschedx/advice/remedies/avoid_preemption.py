@@ -137,7 +137,7 @@ def _smaller_requests(workload: Workload, stored: Workload | None) -> Iterator[L
             yield cut
 
 
-REMEDY: Final = Remedy(
+REMEDY: Final[Remedy] = Remedy(
     propose_by_risk=dict.fromkeys(
         (RiskCode.LOSS, RiskCode.OUTAGE, RiskCode.PREEMPTION), propose_against_preemption
     )

@@ -55,4 +55,4 @@ def _other_host_port(cause: HostPortTaken, rejection: PodAndRejectingNode) -> It
             return
 
 
-REMEDY: Final = Remedy(propose_by_rejection={HostPortTaken: _for_taken_port})
+REMEDY: Final[Remedy] = Remedy(propose_by_rejection={HostPortTaken: _for_taken_port})

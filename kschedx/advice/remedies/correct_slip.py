@@ -27,4 +27,4 @@ def _propose(goal: GoalSearch) -> Iterator[ProposedEdits]:
         yield ProposedEdits((edit,), has_final_amounts=True)
 
 
-REMEDY: Final = Remedy(propose_by_risk={RiskCode.STUCK: _propose})
+REMEDY: Final[Remedy] = Remedy(propose_by_risk={RiskCode.STUCK: _propose})

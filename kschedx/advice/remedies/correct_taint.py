@@ -23,4 +23,4 @@ def _for_taint(cause: UntoleratedTaint, rejection: PodAndRejectingNode) -> Itera
         yield correction
 
 
-REMEDY: Final = Remedy(propose_by_rejection={UntoleratedTaint: _for_taint})
+REMEDY: Final[Remedy] = Remedy(propose_by_rejection={UntoleratedTaint: _for_taint})

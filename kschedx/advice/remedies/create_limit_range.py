@@ -48,7 +48,7 @@ from kschedx.model.snapshot.kinds import WORKLOADS
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.rows.row import Label, Row
 
-USUAL_AMOUNTS: Final = {CPU: "100m", MEMORY: "128Mi"}
+USUAL_AMOUNTS: Final = frozendict() | {CPU: "100m", MEMORY: "128Mi"}
 """The amounts to begin with if a quota requires a request or a limit."""
 _MISSING_FIELD_PATTERN: Final = lazy_compile(
     r"((?:limits\.|requests\.)?(?:cpu|memory)) for: ([a-z0-9,-]+)"
@@ -56,7 +56,10 @@ _MISSING_FIELD_PATTERN: Final = lazy_compile(
 """Finds a field and the containers that lack it in a refusal, as in "limits.cpu for: a,b"."""
 _MAX_EXAMPLES: Final = 20
 """The most other workloads that are compared to find which containers a webhook injects."""
-_HIGHER_LIMITS: Final = {CPU: ("250m", "500m", "1"), MEMORY: ("256Mi", "512Mi", "1Gi")}
+_HIGHER_LIMITS: Final = frozendict() | {
+    CPU: ("250m", "500m", "1"),
+    MEMORY: ("256Mi", "512Mi", "1Gi"),
+}
 """Higher default limits than `USUAL_AMOUNTS`, for a quota that has room for them."""
 _Field = tuple[str, str]
 """A side and a resource, such as ("limits", "cpu")."""
@@ -413,4 +416,4 @@ def _for_refusal(refusal: CreationRefusal, item: Workload, admission: Admission)
         yield edit
 
 
-REMEDY: Final = Remedy(propose_for_refusal=_for_refusal)
+REMEDY: Final[Remedy] = Remedy(propose_for_refusal=_for_refusal)

@@ -35,6 +35,7 @@ from kschedx.replay.engine.causes.room import (
     InsufficientResource,
     TooManyPods,
 )
+lazy from kschedx.model.cluster.workloads.scaler_measures import deciding_measure
 
 _MANY_WAITING: Final = 5
 """If nodes are merely full, at least this many replicas must wait for the fix to be proposed."""
@@ -138,11 +139,11 @@ def _is_above_target(edit: ReduceReplicas | ScaleDown, snapshot: Snapshot) -> bo
     scaler = scaler_of_owner(workload, snapshot) if workload else None
     if scaler is None or workload is None or not 0 < edit.new_replica_count < scaler.maximum:
         return False
-    from kschedx.model.cluster.workloads.scaler_measures import deciding_measure
-
     measure = deciding_measure(scaler, workload, snapshot)
     # `ratio_to_target` is the metric as a multiple of its target, or None if that is unknown.
     return measure is not None and (measure.ratio_to_target or 0) > 1
 
 
-REMEDY: Final = Remedy(propose=_for_too_few_domains, for_unschedulable_pod=_for_full_cluster)
+REMEDY: Final[Remedy] = Remedy(
+    propose=_for_too_few_domains, for_unschedulable_pod=_for_full_cluster
+)

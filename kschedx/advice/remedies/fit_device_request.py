@@ -8,10 +8,8 @@ Few clusters have such requests, so the classes are imported only where they are
 `NAME.if_loaded` refers to such a class without importing it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from kschedx.advice.edits.edit import Edit, Edits
 from kschedx.advice.remedies.remedy import Remedy
@@ -27,9 +25,17 @@ from kschedx.replay.engine.causes.optional import (
     SELECTOR_FAILED,
 )
 from kschedx.replay.engine.causes.room import InsufficientResource
-
-if TYPE_CHECKING:
-    from kschedx.replay.engine.causes.devices import NoDevices
+lazy from kschedx.advice.edits.devices import (
+    CheckAttribute,
+    CheckAttributeInClass,
+    DeleteDeviceClaim,
+    RequestFewerDevices,
+    ServeResource,
+    TolerateDeviceTaint,
+    UseDeviceClass,
+)
+lazy from kschedx.replay.engine.causes.device_findings import InUse, Tainted
+lazy from kschedx.replay.engine.causes.devices import NoDevices
 
 _MAX_CLASSES: Final = 3
 """The most DeviceClasses with similar names that are proposed for one that does not exist."""
@@ -43,13 +49,6 @@ def _for_lacking_devices(cause: NoDevices, rejection: PodAndRejectingNode) -> It
     if cause.stopped_at is not None or len(cause.unmet_requests) != 1:
         return
     request = cause.unmet_requests[0]
-    from kschedx.advice.edits.devices import (
-        DeleteDeviceClaim,
-        RequestFewerDevices,
-        TolerateDeviceTaint,
-    )
-    from kschedx.replay.engine.causes.device_findings import InUse, Tainted
-
     # Each group has the node's devices that are unavailable for one reason, its obstacle.
     obstacles = [group.obstacle for group in request.groups]
     taints = {
@@ -95,8 +94,6 @@ def _for_extended_resource(
             device_class.spec.extended_resource_name is None
             and name.split(".")[-2:] == vendor_domain
         ):
-            from kschedx.advice.edits.devices import ServeResource
-
             yield ServeResource(name, resource)
 
 
@@ -109,22 +106,18 @@ def _for_broken_request(attempt: Attempt, cluster: ClusterView) -> Iterator[Edit
     if attempt.prefilter_rejection is not None:
         for cause in attempt.prefilter_rejection.causes:
             if isinstance(cause, DEVICE_CLASS_NOT_FOUND.if_loaded):
-                from kschedx.advice.edits.devices import UseDeviceClass
-
                 classes = sorted(cluster.snapshot.all(DEVICE_CLASS.if_loaded))
                 for name in closest_names(cause.device_class, classes, _MAX_CLASSES):
                     yield (UseDeviceClass(cause.claim, cause.request, cause.device_class, name),)
     error = attempt.error_cause
     if isinstance(error, SELECTOR_FAILED.if_loaded) and error.missing:
-        from kschedx.advice.edits.devices import CheckAttribute, CheckAttributeInClass
-
         if error.device_class:  # the selector belongs to the class, and not to the claim
             yield (CheckAttributeInClass(error.device_class, error.selector, error.missing),)
         else:
             yield (CheckAttribute(error.claim, error.request, error.selector, error.missing),)
 
 
-REMEDY: Final = Remedy(
+REMEDY: Final[Remedy] = Remedy(
     for_unschedulable_pod=_for_broken_request,
     propose_by_rejection={
         NO_DEVICES: _for_lacking_devices,

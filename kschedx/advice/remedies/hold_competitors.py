@@ -82,4 +82,4 @@ def _supports_gates(analysis: RolloutAnalysis) -> bool:
     return scheduler.pre_enqueue_rejection(cluster.view(gated), cluster) is not None
 
 
-REMEDY: Final = Remedy(propose_by_risk={RiskCode.STUCK: _for_stuck_rollout})
+REMEDY: Final[Remedy] = Remedy(propose_by_risk={RiskCode.STUCK: _for_stuck_rollout})

@@ -29,4 +29,4 @@ def _for_attached_volume(search: RemedySearch) -> Iterator[Proposal]:
             yield strategy, affinity_edit
 
 
-REMEDY: Final = Remedy(propose=_for_attached_volume)
+REMEDY: Final[Remedy] = Remedy(propose=_for_attached_volume)

@@ -203,4 +203,4 @@ def _missing_budget(goal: GoalSearch, key: str, labels: tuple[tuple[str, str], .
     return ()
 
 
-REMEDY: Final = Remedy(propose_by_risk={RiskCode.OUTAGE: _propose_for_outage})
+REMEDY: Final[Remedy] = Remedy(propose_by_risk={RiskCode.OUTAGE: _propose_for_outage})

@@ -70,7 +70,7 @@ def _lacks_replicas(owner: Owner, script: SimulatedScript) -> bool:
     )
 
 
-REMEDY: Final = Remedy(
+REMEDY: Final[Remedy] = Remedy(
     propose_by_risk=dict.fromkeys(
         (RiskCode.REMOVED, RiskCode.UNDONE), _propose_for_changed_replicas
     )

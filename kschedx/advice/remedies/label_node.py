@@ -36,7 +36,7 @@ _MAX_LABEL_VALUES: Final = 8
 """An edit that labels nodes with more distinct values would be hard to read."""
 
 
-_EQUIVALENT_LABELS: Final = {
+_EQUIVALENT_LABELS: Final = frozendict() | {
     ZONE: (
         BETA_ZONE,
         "topology.ebs.csi.aws.com/zone",
@@ -198,7 +198,7 @@ def copies_label_for_new_selector(candidate: Fix, problem: Problem) -> bool:
     return any(node.labels.get(key) == value for key, value in new_labels for node in nodes)
 
 
-REMEDY: Final = Remedy(
+REMEDY: Final[Remedy] = Remedy(
     revise=_label_for_all_waiting_pods,
     propose_by_rejection={
         NodeAffinityMismatch: _label_for_selector,

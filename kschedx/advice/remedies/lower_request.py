@@ -428,7 +428,7 @@ def _keeps_earlier_request(edit: LowerAmount, problem: Problem) -> bool:
     )
 
 
-REMEDY: Final = Remedy(
+REMEDY: Final[Remedy] = Remedy(
     propose_by_rejection={InsufficientResource: _cuts_for_full_node},
     propose_for_refusal=_cut_for_refusal,
 )

@@ -65,7 +65,7 @@ from kschedx.model.snapshot.served_api import needs_definition
 from kschedx.model.snapshot.snapshot import key_of
 from kschedx.rows.row import Label, Row
 
-_ACTIONS_THAT_KEEP_NAMESPACES: Final = {
+_ACTIONS_THAT_KEEP_NAMESPACES: Final = frozendict() | {
     "dropped": "Keep {} in the manifests",
     "uninstalled": "First deploy a chart that annotates {} with helm.sh/resource-policy=keep",
     "pruned": "Apply without --prune, or add {} to the manifests",
@@ -382,7 +382,7 @@ def _use_served_version(facts: UnservedKind, name: ObjectName) -> tuple[Fix, ...
 
 MANUAL_FIXES_BY_FACTS: Final[
     Mapping[type[RiskFacts], Callable[[Any, ObjectName], tuple[Fix, ...]]]
-] = {
+] = frozendict() | {
     HookBeforeManifest: _run_hook_later,
     NeedsAbsentHook: _create_hook_in_time,
     LeftHook: _delete_hook_first,

@@ -32,7 +32,7 @@ class _RequiredField(NamedTuple):
     """Whether the pod's securityContext can set the field for all containers."""
 
 
-_REQUIRED_FIELDS: Final = {
+_REQUIRED_FIELDS: Final = frozendict() | {
     "escalation-unset": _RequiredField("allowPrivilegeEscalation", value=False, is_pod_level=False),
     "drop-unset": _RequiredField("capabilities", value={"drop": ["ALL"]}, is_pod_level=False),
     "root-unset": _RequiredField("runAsNonRoot", value=True, is_pod_level=True),
@@ -116,4 +116,4 @@ def _edits_for_refusal(
         yield LowerSecurityLevel(workload.namespace, refusal.accepting_level)
 
 
-REMEDY: Final = Remedy(propose_for_refusal=_edits_for_refusal)
+REMEDY: Final[Remedy] = Remedy(propose_for_refusal=_edits_for_refusal)

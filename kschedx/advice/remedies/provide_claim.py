@@ -124,7 +124,7 @@ def _forget_deleted_node(
         yield ForgetNode(cause.claim, cause.node)
 
 
-REMEDY: Final = Remedy(
+REMEDY: Final[Remedy] = Remedy(
     for_unschedulable_pod=_provide_missing_claims,
     propose_by_rejection={
         VolumeOutOfReach: _recreate_unreachable_claim,

@@ -151,7 +151,7 @@ def _provide_for_replaced_pods(goal: GoalSearch) -> Iterator[ProposedEdits]:
             return
 
 
-REMEDY: Final = Remedy(
+REMEDY: Final[Remedy] = Remedy(
     propose_by_risk={
         RiskCode.STUCK: provide_missing_keys,
         RiskCode.NO_RESTART: provide_missing_keys,

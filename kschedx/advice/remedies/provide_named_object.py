@@ -104,4 +104,4 @@ def _edits_for_missing_object(
         yield RemovePriorityClass()
 
 
-REMEDY: Final = Remedy(propose_for_refusal=_edits_for_missing_object)
+REMEDY: Final[Remedy] = Remedy(propose_for_refusal=_edits_for_missing_object)

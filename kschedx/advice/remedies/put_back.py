@@ -9,7 +9,7 @@ Changes of other objects are put back by `take_back_culprit.py` after they were 
 """
 
 from collections.abc import Iterator, Sequence
-from typing import TYPE_CHECKING, Any, ClassVar, Final, cast
+from typing import Any, ClassVar, Final, cast
 
 from kschedx.advice.edits.edit import Edit, Edits, FixScope, PodEdit, apply_to_workload
 from kschedx.advice.edits.put_parts_back import PutPartsBack
@@ -35,12 +35,11 @@ from kschedx.model.cluster.mutations.mutation import containers_of
 from kschedx.model.cluster.workloads.operators import init_containers_following, operator_of_pod
 from kschedx.model.ecosystem.schedulers import DEFAULT_NAME as DEFAULT_SCHEDULER
 from kschedx.model.snapshot.snapshot import Snapshot
+lazy from kschedx.diagnosis.diagnoses.workloads.refusals import PodSecurityViolated
+lazy from kschedx.diagnosis.evidence import Evidence
+lazy from kschedx.diagnosis.investigation import Investigation
 
-if TYPE_CHECKING:  # a simulation that needs no diagnosis starts faster without it
-    from kschedx.diagnosis.evidence import Evidence
-    from kschedx.diagnosis.investigation import Investigation
-
-_PLACEMENT_FIELDS: Final = {
+_PLACEMENT_FIELDS: Final = frozendict() | {
     "node_selector": "nodeSelector",
     "affinity": "affinity",
     "tolerations": "tolerations",
@@ -123,9 +122,6 @@ def _has_forbidden_setting(investigation: Investigation) -> bool:
     """Return whether Pod Security refuses the pods for more than missing fields."""
     if investigation.evidence.subject is None:
         return False
-    # An answer about a pod that exists needs none of the diagnoses of workloads.
-    from kschedx.diagnosis.diagnoses.workloads.refusals import PodSecurityViolated
-
     if not isinstance(investigation.diagnosis, PodSecurityViolated):
         return False
     refusal = investigation.diagnosis.refusal(investigation.evidence)
@@ -306,4 +302,4 @@ def _guesses_request(fix: Fix) -> bool:
     return all(isinstance(edit, LowerRequest) and edit.proviso for edit in fix.edits)
 
 
-REMEDY: Final = Remedy(propose=_propose)
+REMEDY: Final[Remedy] = Remedy(propose=_propose)

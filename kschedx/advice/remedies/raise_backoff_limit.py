@@ -59,4 +59,4 @@ def _propose_for_failed_job(goal: GoalSearch) -> Iterator[Edits]:
         yield (RaiseBackoffLimit(key_of(job), limit),)
 
 
-REMEDY: Final = Remedy(propose_by_risk={RiskCode.LOSS: _propose_for_failed_job})
+REMEDY: Final[Remedy] = Remedy(propose_by_risk={RiskCode.LOSS: _propose_for_failed_job})

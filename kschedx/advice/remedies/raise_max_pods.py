@@ -24,4 +24,4 @@ def _raise_max_pods(cause: TooManyPods, rejected: PodAndRejectingNode) -> Iterat
             return
 
 
-REMEDY: Final = Remedy(propose_by_rejection={TooManyPods: _raise_max_pods})
+REMEDY: Final[Remedy] = Remedy(propose_by_rejection={TooManyPods: _raise_max_pods})

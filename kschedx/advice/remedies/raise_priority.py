@@ -250,7 +250,7 @@ def stops_what_job_serves(candidate: Fix, problem: Problem) -> bool:
     )
 
 
-REMEDY: Final = Remedy(
+REMEDY: Final[Remedy] = Remedy(
     propose=_outrank_competitors,
     revise=_use_diagnosed_priority,
     for_unschedulable_pod=_outrank_running_pods,

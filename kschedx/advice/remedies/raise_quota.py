@@ -133,4 +133,4 @@ def _largest_surge_pod(
     return max(surge_uses)
 
 
-REMEDY: Final = Remedy(propose_for_refusal=_edits_for_refusal)
+REMEDY: Final[Remedy] = Remedy(propose_for_refusal=_edits_for_refusal)

@@ -5,10 +5,8 @@ controller just creates none. So these edits follow from the template and the no
 rejection by the scheduler. They serve `why` afterwards, and the change that would do it beforehand.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from kschedx.advice.edits.corrections import CorrectNodeLabel
 from kschedx.advice.edits.edit import Edits
@@ -21,9 +19,7 @@ from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.nodes.daemon_pods import all_tolerations, nearest_node
 from kschedx.model.cluster.scheduling.placement import untolerated_taints
 from kschedx.model.cluster.views.node_view import NodeView
-
-if TYPE_CHECKING:
-    from kschedx.advice.trials.goal import GoalSearch
+lazy from kschedx.advice.trials.goal import GoalSearch
 
 
 def _unmet_labels(daemon_set: Workload, node: NodeView) -> dict[str, str]:
@@ -82,4 +78,4 @@ def _correct_misspelt_selector(goal: GoalSearch) -> Iterator[Edits]:
             yield edits
 
 
-REMEDY: Final = Remedy(propose_by_risk={RiskCode.REMOVED: _correct_misspelt_selector})
+REMEDY: Final[Remedy] = Remedy(propose_by_risk={RiskCode.REMOVED: _correct_misspelt_selector})

@@ -19,6 +19,8 @@ from kschedx.diagnosis.evidence import Evidence
 from kschedx.model.api.pod import PodTemplate
 from kschedx.model.api.workloads.named_pod import with_copied_resources
 from kschedx.replay.engine.scheduler import Scheduler
+lazy from kschedx.advice.commands.resource_patch import ResourceFields
+lazy from kschedx.changes.deploy.operated.pod_set_change import changed_template
 
 
 def propose_recreating_job(evidence: Evidence, scheduler: Scheduler) -> Fix | None:
@@ -33,10 +35,6 @@ def propose_recreating_job(evidence: Evidence, scheduler: Scheduler) -> Fix | No
     # `best_nodes` are the nodes that the pod can get as it is.
     if edit is None or edit.with_claims is None or evidence.attempt.best_nodes:
         return None
-
-    # Few pods have such a Job, and these modules are slow to import.
-    from kschedx.advice.commands.resource_patch import ResourceFields
-    from kschedx.changes.deploy.operated.pod_set_change import changed_template
 
     pod_set = ResourceFields.of(edit.owner, pod, cluster.snapshot).pod_set
     if pod_set is None:
@@ -58,4 +56,4 @@ def _propose(search: RemedySearch) -> Iterator[Proposal]:
         yield search.simulate_fix(fix)
 
 
-REMEDY: Final = Remedy(propose=_propose)
+REMEDY: Final[Remedy] = Remedy(propose=_propose)

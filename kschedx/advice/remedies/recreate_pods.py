@@ -8,10 +8,8 @@ A `live` pod is one in the simulation. `created_at` is the simulated time of its
 above 0 only for a pod that the simulation has made.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
-from typing import TYPE_CHECKING, ClassVar, Final
+from typing import ClassVar, Final
 
 from kschedx.advice.edits.deletions import DeletePods, EndDeletion, RecreatePods
 from kschedx.advice.edits.edit import Edits, FixScope, Step
@@ -32,10 +30,8 @@ from kschedx.model.cluster.wording.printed_commands import delete_command
 from kschedx.model.cluster.workloads.ownership import ordinal_of
 from kschedx.model.snapshot.snapshot import key_of
 from kschedx.replay.engine.causes.neighbours import PodAntiAffinityConflict
-
-if TYPE_CHECKING:
-    from kschedx.advice.trials.goal import GoalSearch
-    from kschedx.changes.scenarios.rollout.analysis import RolloutAnalysis
+lazy from kschedx.advice.trials.goal import GoalSearch
+lazy from kschedx.changes.scenarios.rollout.analysis import RolloutAnalysis
 
 
 class LowerPartition(SetPartition):
@@ -171,7 +167,7 @@ def _delete_outdated_pod_after_script(
         yield ProposedEdits((edit,), scenario=script.scenario.followed_by_deletion(live.pod))
 
 
-REMEDY: Final = Remedy(
+REMEDY: Final[Remedy] = Remedy(
     propose=_propose,
     propose_by_risk={
         RiskCode.STUCK: _propose_for_stuck_rollout,

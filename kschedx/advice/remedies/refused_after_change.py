@@ -29,7 +29,7 @@ from kschedx.model.cluster.admission.named_objects import KINDS_BY_REFUSAL_CODE,
 from kschedx.model.cluster.workloads.ownership import Owner
 from kschedx.model.snapshot.snapshot import Snapshot
 
-_CLASS_FIELDS: Final[Mapping[str, type[Object]]] = {
+_CLASS_FIELDS: Final[Mapping[str, type[Object]]] = frozendict() | {
     "priority_class_name": PriorityClass,
     "runtime_class_name": RuntimeClass,
 }

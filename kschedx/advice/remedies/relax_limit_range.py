@@ -164,4 +164,4 @@ def _container_resources(spec: PodSpec) -> list[ResourceRequirements]:
     return [container.resources for container in containers_of(spec)]
 
 
-REMEDY: Final = Remedy(propose_for_refusal=_edits_for_refusal)
+REMEDY: Final[Remedy] = Remedy(propose_for_refusal=_edits_for_refusal)

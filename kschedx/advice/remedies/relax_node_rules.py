@@ -7,10 +7,8 @@ matches the rule, if the workload's own change has added it, or if the cloud has
 `advice/rules.py` holds such a fix back.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from kschedx.advice.edits.accept_new_pool import AcceptNewPool
 from kschedx.advice.edits.corrections import SelectOtherValue
@@ -39,9 +37,7 @@ from kschedx.replay.autoscalers.scale_up import Obstacle
 from kschedx.replay.engine.attempt import Attempt
 from kschedx.replay.engine.causes.placement import FailedRequirement, NodeAffinityMismatch
 from kschedx.replay.simulate.effect_reader import active_pods_of
-
-if TYPE_CHECKING:
-    from kschedx.advice.trials.goal import GoalSearch
+lazy from kschedx.advice.trials.goal import GoalSearch
 
 
 def _edits_for_mismatch(
@@ -167,7 +163,7 @@ def _accept_new_label_value(goal: GoalSearch) -> Iterator[Proposal]:
             return
 
 
-REMEDY: Final = Remedy(
+REMEDY: Final[Remedy] = Remedy(
     propose_by_rejection={NodeAffinityMismatch: _edits_for_mismatch},
     for_unschedulable_pod=_drop_affinity_to_named_nodes,
     propose_by_risk=dict.fromkeys((RiskCode.NO_RESTART, RiskCode.REMOVED), _accept_new_label_value),

@@ -23,7 +23,7 @@ from kschedx.replay.engine.causes.neighbours import (
     PodAntiAffinityConflict,
 )
 
-_WIDER_KEYS: Final = {HOSTNAME: (ZONE,), ZONE: (REGION,), REGION: ()}
+_WIDER_KEYS: Final = frozendict() | {HOSTNAME: (ZONE,), ZONE: (REGION,), REGION: ()}
 """For each topology key, the keys of larger domains, such as the region for the zone.
 
 A rule for one node is not widened to the region, since it would then hardly restrict anything.
@@ -102,7 +102,7 @@ def with_preferred_anti_affinity(workload: Rollable) -> Iterator[Edits]:
         yield (*edits, strategy)
 
 
-REMEDY: Final = Remedy(
+REMEDY: Final[Remedy] = Remedy(
     propose=_loosen_anti_affinity_of_replicas,
     propose_by_rejection={
         PodAffinityNotMet: _widen_or_drop_affinity,

@@ -126,7 +126,7 @@ def _loosen_all_constraints(search: RemedySearch) -> Iterator[Proposal]:
     yield HonorTaints.for_each_topology_key(spec)
 
 
-REMEDY: Final = Remedy(
+REMEDY: Final[Remedy] = Remedy(
     propose=_loosen_all_constraints,
     propose_by_rejection={
         SkewTooLarge: _edits_for_skew,

@@ -4,10 +4,8 @@ A partition may be a canary, or may have been forgotten after one. Either way, t
 know how to update the other pods, and whether that would complete.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
-from typing import TYPE_CHECKING, ClassVar, Final
+from typing import ClassVar, Final
 
 from kschedx.advice.remedies.recreate_pods import LowerPartition
 from kschedx.advice.remedies.remedy import Remedy
@@ -17,10 +15,8 @@ from kschedx.changes.scenarios.rollout.deadlock import DeadlockCause
 from kschedx.changes.verdicts.risk import Risk, RiskCode
 from kschedx.model.snapshot.snapshot import key_of
 from kschedx.rows.row import Label, Row
-
-if TYPE_CHECKING:
-    from kschedx.advice.trials.goal import GoalSearch
-    from kschedx.changes.scenarios.rollout.analysis import RolloutAnalysis
+lazy from kschedx.advice.trials.goal import GoalSearch
+lazy from kschedx.changes.scenarios.rollout.analysis import RolloutAnalysis
 
 
 class ReleasePartition(LowerPartition):
@@ -76,4 +72,4 @@ def obstacle_behind_partition(goal: GoalSearch) -> Row | None:
     return Row(Label.THEN, text, is_from_simulation=True)
 
 
-REMEDY: Final = Remedy(propose_by_risk={RiskCode.HELD: _propose})
+REMEDY: Final[Remedy] = Remedy(propose_by_risk={RiskCode.HELD: _propose})

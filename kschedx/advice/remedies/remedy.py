@@ -9,7 +9,7 @@ which to offer, and describes them to the user. `uncordon.py` is a short example
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
 from kschedx.advice.edits.edit import Edit, Edits
 from kschedx.base.deferred import ByClass
@@ -21,11 +21,8 @@ from kschedx.model.cluster.admission.pod_creation import CreationRefusal
 from kschedx.model.cluster.views.cluster_view import ClusterView
 from kschedx.model.snapshot.admission.admit import Admission
 from kschedx.replay.engine.attempt import Attempt
-
-if TYPE_CHECKING:
-    from kschedx.advice.trials.goal import GoalSearch
-    from kschedx.advice.trials.remedy_search import Proposal, RemedySearch
-
+lazy from kschedx.advice.trials.goal import GoalSearch
+lazy from kschedx.advice.trials.remedy_search import Proposal, RemedySearch
 
 RejectionProposer = Callable[[Any, PodAndRejectingNode], Iterable[Edit]]
 """A function that takes the cause for which a node rejects a pod, and yields edits against it."""

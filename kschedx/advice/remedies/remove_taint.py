@@ -20,4 +20,4 @@ def _remove_taint(cause: UntoleratedTaint, rejected: PodAndRejectingNode) -> Ite
         yield RemoveTaint(rejected.node.name, taint)
 
 
-REMEDY: Final = Remedy(propose_by_rejection={UntoleratedTaint: _remove_taint})
+REMEDY: Final[Remedy] = Remedy(propose_by_rejection={UntoleratedTaint: _remove_taint})

@@ -6,8 +6,6 @@ is out of reach, no edit helps, and `advice_for_failure` suggests a change of th
 instead.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from itertools import chain
 from typing import ClassVar, Final
@@ -191,4 +189,4 @@ class RepairFailedNodes(Edit):
         )
 
 
-REMEDY: Final = Remedy(propose_by_risk={RiskCode.LOSS: propose_out_of_service_taint})
+REMEDY: Final[Remedy] = Remedy(propose_by_risk={RiskCode.LOSS: propose_out_of_service_taint})

@@ -107,4 +107,4 @@ def rolls_back_in_vain(candidate: Fix, problem: Problem) -> bool:
     return problem.waits_for_old_pods and is_stuck_again and _rolls_back(candidate)
 
 
-REMEDY: Final = Remedy(propose=_propose)
+REMEDY: Final[Remedy] = Remedy(propose=_propose)

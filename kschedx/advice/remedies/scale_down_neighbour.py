@@ -164,4 +164,4 @@ def stops_other_workload(candidate: Fix, problem: Problem) -> bool:
     return 0 in new_replicas or len(new_replicas) > grown_workloads
 
 
-REMEDY: Final = Remedy(propose=_propose)
+REMEDY: Final[Remedy] = Remedy(propose=_propose)

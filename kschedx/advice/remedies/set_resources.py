@@ -58,4 +58,4 @@ def _set_accepted_amounts(refusal: ResourceRefusal, pod: Pod) -> Iterator[Edit]:
             yield SetResources(side, resource, ((container.name, quantity),))
 
 
-REMEDY: Final = Remedy(propose_for_refusal=_edits_for_refusal)
+REMEDY: Final[Remedy] = Remedy(propose_for_refusal=_edits_for_refusal)

@@ -78,4 +78,4 @@ def _edits_for_refusal(
         yield ShrinkClaimTemplate(f"{gibibytes}Gi")
 
 
-REMEDY: Final = Remedy(propose_for_refusal=_edits_for_refusal)
+REMEDY: Final[Remedy] = Remedy(propose_for_refusal=_edits_for_refusal)

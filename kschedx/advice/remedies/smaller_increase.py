@@ -126,4 +126,4 @@ def _mildest_harmless_cut(
     return cuts[bisect_left(cuts[:-1], x=True, key=is_harmless)]
 
 
-REMEDY: Final = Remedy(revise=_revise)
+REMEDY: Final[Remedy] = Remedy(revise=_revise)

@@ -5,10 +5,8 @@ the rollout blocks itself. For a Deployment, the fix is `maxSurge: 0`. Other kin
 other settings, which their `Rollable` classes provide.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
-from typing import TYPE_CHECKING, ClassVar, Final
+from typing import ClassVar, Final
 
 from kschedx.advice.edits.edit import Cost, Edit, FixScope, Step
 from kschedx.advice.edits.workloads import SetStrategy
@@ -24,9 +22,7 @@ from kschedx.model.api.workloads.strategy import StrategyChange
 from kschedx.model.api.workloads.workload import Templated, Workload
 from kschedx.model.cluster.views.cluster_view import ClusterView
 from kschedx.model.cluster.wording.references import ObjectIdentity
-
-if TYPE_CHECKING:
-    from kschedx.advice.trials.goal import GoalSearch
+lazy from kschedx.advice.trials.goal import GoalSearch
 
 _MAX_UNAVAILABLE_TRIED: Final = 2
 """The highest maxUnavailable that is proposed together with maxSurge 0."""
@@ -106,7 +102,7 @@ def _propose_for_next_rollout(goal: GoalSearch) -> Iterator[Proposal]:
             yield (edit,)
 
 
-REMEDY: Final = Remedy(
+REMEDY: Final[Remedy] = Remedy(
     propose=_propose_for_blocked_rollout,
     propose_by_risk={RiskCode.NO_ROLLOUT: _propose_for_next_rollout},
 )

@@ -298,4 +298,4 @@ def _propose(search: RemedySearch) -> Iterator[Proposal]:
     )
 
 
-REMEDY: Final = Remedy(propose=_propose)
+REMEDY: Final[Remedy] = Remedy(propose=_propose)

@@ -5,10 +5,8 @@ add. If the taint reserves nodes for others and other nodes would do, `advice/ca
 moves the fix to --details.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from kschedx.advice.edits.edit import Edit, Edits
 from kschedx.advice.edits.placement import AddToleration
@@ -22,9 +20,7 @@ from kschedx.model.cluster.scheduling.placement import untolerated_taints
 from kschedx.model.ecosystem.taints import UNHEALTHY
 from kschedx.replay.engine.causes.placement import UntoleratedTaint
 from kschedx.replay.simulate.effect_reader import active_pods_of
-
-if TYPE_CHECKING:
-    from kschedx.advice.trials.goal import GoalSearch
+lazy from kschedx.advice.trials.goal import GoalSearch
 
 
 def permanent_taint_of(cause: UntoleratedTaint) -> Taint | None:
@@ -61,7 +57,7 @@ def _tolerate_new_taints(goal: GoalSearch) -> Iterator[Edits]:
     yield tuple(AddToleration(taint) for taint in dict.fromkeys(taints))
 
 
-REMEDY: Final = Remedy(
+REMEDY: Final[Remedy] = Remedy(
     propose_by_rejection={UntoleratedTaint: _tolerate_taint},
     propose_by_risk={
         RiskCode.REMOVED: _tolerate_new_taints,

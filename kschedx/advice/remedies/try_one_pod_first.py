@@ -5,19 +5,15 @@ highest ordinal. That only postpones the rest of the change. So the fix is shown
 no other fix lets the rollout complete.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from kschedx.advice.edits.workloads import SetPartition
 from kschedx.advice.remedies.remedy import Remedy
 from kschedx.advice.trials.remedy_search import Proposal
 from kschedx.changes.verdicts.risk import RiskCode
 from kschedx.model.snapshot.snapshot import key_of
-
-if TYPE_CHECKING:
-    from kschedx.advice.trials.goal import GoalSearch
+lazy from kschedx.advice.trials.goal import GoalSearch
 
 
 def _set_partition(goal: GoalSearch) -> Iterator[Proposal]:
@@ -35,4 +31,4 @@ def _set_partition(goal: GoalSearch) -> Iterator[Proposal]:
         yield (SetPartition(key_of(workload), workload.replicas - 1),)
 
 
-REMEDY: Final = Remedy(propose_by_risk={RiskCode.STUCK: _set_partition})
+REMEDY: Final[Remedy] = Remedy(propose_by_risk={RiskCode.STUCK: _set_partition})

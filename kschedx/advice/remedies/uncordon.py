@@ -55,7 +55,7 @@ def _with_nodes_of_old_pods(search: RemedySearch) -> Iterator[Proposal]:
             return
 
 
-REMEDY: Final = Remedy(
+REMEDY: Final[Remedy] = Remedy(
     revise=_with_nodes_of_old_pods,
     propose_by_rejection={NodeCordoned: _uncordon, UntoleratedTaint: _uncordon_for_taint},
 )

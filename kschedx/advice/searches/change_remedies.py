@@ -58,6 +58,8 @@ from kschedx.replay.engine.scheduler import Scheduler
 from kschedx.replay.simulate.experiment import WantedOutcome
 from kschedx.replay.simulate.outcome import Outcome
 from kschedx.replay.simulate.webhook_endpoints import EndpointRefusal
+lazy from kschedx.advice.edits.put_parts_back import LeavePartsOut
+lazy from kschedx.changes.detection.obstacles import template_change_of
 
 _MAX_REFUSED_WORKLOADS: Final = 2
 """The most workloads with refused pods for which one goal gets fixes."""
@@ -322,9 +324,6 @@ def _fix_without_culprits(goal: GoalSearch, review: Review) -> Iterator[Fix]:
     """
     if len(goal.risk.obstacles) <= 1 or goal.script is not None:
         return
-    from kschedx.advice.edits.put_parts_back import LeavePartsOut  # rarely needed
-    from kschedx.changes.detection.obstacles import template_change_of
-
     change = template_change_of(goal.risk, goal.without_edits.result)
     if edit := LeavePartsOut.of(goal.risk.obstacles, change):
         source = Fix((edit,)).with_rows(*edit.diff_rows)

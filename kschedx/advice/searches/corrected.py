@@ -5,8 +5,6 @@ a node. Such corrections are searched for beforehand (`advice/remedies/correctio
 `SearchWithCorrections` offers them together with the usual fixes.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kschedx.advice.edits.creation import ProvideKeys

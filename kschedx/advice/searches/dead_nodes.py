@@ -6,10 +6,7 @@ taints, it still does not complete until the others are back. So the usual searc
 complete rollout, would not keep it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
-from typing import TYPE_CHECKING
 
 from kschedx.advice.fix import Fix
 from kschedx.advice.remedies.stop_old_pod_first import ChangeStrategy
@@ -17,9 +14,7 @@ from kschedx.advice.trials.search import ProposedEdits
 from kschedx.changes.scenarios.rollout.summary import skipped_node_rows
 from kschedx.model.cluster.wording.references import ObjectIdentity
 from kschedx.rows.row import Label
-
-if TYPE_CHECKING:
-    from kschedx.advice.trials.goal import GoalSearch
+lazy from kschedx.advice.trials.goal import GoalSearch
 
 
 def pass_dead_nodes(goal: GoalSearch) -> Iterator[Fix]:

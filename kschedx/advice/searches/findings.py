@@ -55,6 +55,9 @@ from kschedx.replay.simulate.pod_limit import MAX_PODS_IN_CLUSTER
 from kschedx.replay.simulate.rollout import Rollout
 from kschedx.replay.simulate.scenario import PlainChange
 from kschedx.rows.row import Label, Row
+lazy from kschedx.advice.remedies.refusal_search import RefusalSolver
+lazy from kschedx.advice.searches.admission import AdmissionSearch
+lazy from kschedx.diagnosis.diagnoses.nodes.near_labels import likely_intended_node
 
 
 def _search_for_rollout(facts: AssessedRollout, _: OriginCache) -> FixSearch | None:
@@ -149,8 +152,6 @@ def _search_for_node_name(facts: WrongNodeName, cache: OriginCache) -> FixSearch
 
     The fixes correct a misspelled name or remove the field, if the workload then starts.
     """
-    from kschedx.diagnosis.diagnoses.nodes.near_labels import likely_intended_node
-
     live = facts.live
     outcomes = cache.outcomes(facts.applied)
     pod = live.pod
@@ -179,8 +180,6 @@ def _search_for_node_name(facts: WrongNodeName, cache: OriginCache) -> FixSearch
 
 def _search_for_refused_pods(facts: PodsNotCreated, _: OriginCache) -> FixSearch | None:
     """Return the search for a workload whose pods the API server refuses, as for a full quota."""
-    from kschedx.advice.remedies.refusal_search import RefusalSolver
-
     target = facts.target
     applied = facts.applied
     assert target.workload is not None
@@ -198,18 +197,19 @@ def _search_for_refused_pods(facts: PodsNotCreated, _: OriginCache) -> FixSearch
 
 
 def _search_for_queued_job(facts: JobNotAdmitted, _: OriginCache) -> FixSearch | None:
-    from kschedx.advice.searches.admission import AdmissionSearch
-
     return AdmissionSearch(facts.evidence, facts.diagnosis)
 
 
-SEARCH_BUILDERS: Final[Mapping[type[RiskFacts], Callable[[Any, OriginCache], FixSearch | None]]] = {
-    AssessedRollout: _search_for_rollout,
-    HarmByApply: _search_for_harm,
-    PodsWithoutNode: _search_for_pending_pods,
-    MissingKey: _search_for_missing_key,
-    WrongNodeName: _search_for_node_name,
-    PodsNotCreated: _search_for_refused_pods,
-    JobNotAdmitted: _search_for_queued_job,
-}
+SEARCH_BUILDERS: Final[Mapping[type[RiskFacts], Callable[[Any, OriginCache], FixSearch | None]]] = (
+    frozendict()
+    | {
+        AssessedRollout: _search_for_rollout,
+        HarmByApply: _search_for_harm,
+        PodsWithoutNode: _search_for_pending_pods,
+        MissingKey: _search_for_missing_key,
+        WrongNodeName: _search_for_node_name,
+        PodsNotCreated: _search_for_refused_pods,
+        JobNotAdmitted: _search_for_queued_job,
+    }
+)
 """For each type of facts about a finding, the function that builds its search."""

@@ -6,10 +6,8 @@ the right kind of search for those facts. Its fixes show diffs of the manifest i
 commands.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from kschedx.advice.edits.deletions import RecreatePods
 from kschedx.advice.edits.manual import APPLY_MANIFESTS_STEP
@@ -33,10 +31,14 @@ from kschedx.changes.verdicts.repairs import Repairable
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.cluster.workloads.ownership import pods_of
-
-if TYPE_CHECKING:
-    from kschedx.advice.remedies.corrections.corrected import CorrectionResult
-    from kschedx.changes.deploy.manifests.simulated import SimulatedApply
+lazy from kschedx.advice.remedies.corrections.corrected import CorrectionResult
+lazy from kschedx.advice.remedies.manifest_steps import (
+    MANUAL_FIXES_BY_FACTS,
+    manual_fixes_for_origin,
+)
+lazy from kschedx.advice.searches.findings import SEARCH_BUILDERS
+lazy from kschedx.advice.searches.reapplied import tested_by_reapplying
+lazy from kschedx.changes.deploy.manifests.simulated import SimulatedApply
 
 _ONE_EVICTION: Final = (("maxUnavailable", 1), ("minAvailable", None))
 """The fields with which a PodDisruptionBudget allows one eviction. None removes a field."""
@@ -101,11 +103,6 @@ class _InManifests(WrappedContext):
 
 def _search_for(origin: RiskOrigin, cache: OriginCache | None) -> FixSearch:
     """Return the search for the origin's type of facts, which may only list known steps."""
-    from kschedx.advice.remedies.manifest_steps import (
-        MANUAL_FIXES_BY_FACTS,
-        manual_fixes_for_origin,
-    )
-
     facts = origin.facts
     if isinstance(facts, RefusedChange):
         fix = _fix_for_refused_field(facts, origin.object, cache)
@@ -116,10 +113,6 @@ def _search_for(origin: RiskOrigin, cache: OriginCache | None) -> FixSearch:
     if facts is None or cache is None or type(facts) in MANUAL_FIXES_BY_FACTS:
         fixes = manual_fixes_for_origin(origin)
         return KnownFixes([_tested(fix, origin, cache) for fix in fixes])
-    from kschedx.advice.searches.findings import (
-        SEARCH_BUILDERS,  # slow to import, and rarely needed
-    )
-
     return SEARCH_BUILDERS[type(facts)](facts, cache) or KnownFixes(())
 
 
@@ -127,8 +120,6 @@ def _tested(fix: Fix, origin: RiskOrigin, cache: OriginCache | None) -> Fix:
     """Return a known fix as a simulated one, if applying the manifests with it shows its result."""
     if fix.is_simulated or cache is None or cache.applied is None:
         return fix
-    from kschedx.advice.searches.reapplied import tested_by_reapplying
-
     return tested_by_reapplying(fix, origin, cache.applied)
 
 

@@ -9,17 +9,16 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from functools import cached_property
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from kschedx.advice.fix import Fix
 from kschedx.advice.remedies.corrections.refused_fields import workarounds_in
 from kschedx.base.record import Record, field
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.replay.apiserver.write import manifests_in
-
-if TYPE_CHECKING:
-    from kschedx.advice.trials.outcomes import OutcomeSimulator
-    from kschedx.changes.deploy.manifests.simulated import SimulatedApply
+lazy from kschedx.advice.trials.applied_outcomes import AppliedOutcomes
+lazy from kschedx.advice.trials.outcomes import OutcomeSimulator
+lazy from kschedx.changes.deploy.manifests.simulated import SimulatedApply
 
 
 class OriginCache(Record, dict=True, eq=False):
@@ -45,8 +44,6 @@ class OriginCache(Record, dict=True, eq=False):
 
         A phase is what is applied together: all manifests, a group of hooks, or one stage.
         """
-        from kschedx.advice.trials.applied_outcomes import AppliedOutcomes
-
         if id(phase) not in self._outcomes:
             self._outcomes[id(phase)] = AppliedOutcomes(phase)
         return self._outcomes[id(phase)]

@@ -8,8 +8,6 @@ shown by default, with up to three fixes.
 the pod is stuck with an earlier template, and `deadlock` if its rollout's old pods are in its way.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from functools import cached_property
 from typing import Final, cast
@@ -50,6 +48,7 @@ from kschedx.model.cluster.workloads.use import MEASURED_RESOURCES
 from kschedx.replay.engine.scheduler import Scheduler
 from kschedx.rows.evictions import eviction_rows
 from kschedx.rows.row import Row, assumption_row
+lazy from kschedx.advice.remedies.untested_way_back import with_untested_ways_back
 
 _MAX_WARNINGS: Final = 2
 """The most "Do not ..." warnings against harmful fixes, unless --all-fixes is given."""
@@ -140,8 +139,6 @@ class PodSearch(FixSearch):
         candidates = search.solve()
         culprit = self.investigation.culprit
         if culprit and culprit.reported_parts:
-            from kschedx.advice.remedies.untested_way_back import with_untested_ways_back
-
             candidates = with_untested_ways_back(candidates, self.investigation, self.evidence.pod)
         yield from (fix for fix in candidates if fix.reason_to_avoid)
         allowed = [fix for fix in candidates if not fix.reason_to_avoid]

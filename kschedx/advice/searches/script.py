@@ -48,8 +48,10 @@ from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.apiserver.corrections import FieldCorrection
 from kschedx.replay.apiserver.write import Deleted, Write, manifests_in
 from kschedx.rows.row import Label, Row
+lazy from kschedx.advice.searches.deleted_hooks import blame_delete_policy
+lazy from kschedx.advice.searches.helm_values import HelmSearch
 
-_QUICK_OPTIONS: Final = {"event_order": "worst", "tests_arriving_pods": False}
+_QUICK_OPTIONS: Final = frozendict() | {"event_order": "worst", "tests_arriving_pods": False}
 """Options for a cheaper assessment: only the worst order of events, and no unrelated new pods."""
 
 
@@ -93,8 +95,6 @@ def script_fixes(result: ChangeResult, run: SimulatedScript, *, wants_all: bool)
         search = SearchWithCorrections(KnownFixes(()), corrected)
     elif all(command.program == "helm" for command in run.commands if command.may_change_cluster):
         # Helm would undo a patch, so the fixes must become arguments of the command.
-        from kschedx.advice.searches.helm_values import HelmSearch
-
         worst_issue = correctable[0] if correctable else issues[0]
         search = HelmSearch(search, worst_issue, result, run, corrected)
 
@@ -143,8 +143,6 @@ def _blame_hooks(corrected: CorrectionResult, run: SimulatedScript) -> Correctio
     """Return the result for an issue that the delete policy of Helm hooks causes; else None."""
     if not any(command.program == "helm" for command in run.commands):
         return None
-    from kschedx.advice.searches.deleted_hooks import blame_delete_policy
-
     return blame_delete_policy(corrected, run)
 
 

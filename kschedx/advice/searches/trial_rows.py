@@ -3,8 +3,6 @@
 The Result rows say which risk is gone, and the Harm rows which risks the fix adds.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from typing import Final
 
@@ -34,7 +32,7 @@ from kschedx.rows.row import Label, Row, result_row
 _MAX_HARM_ROWS: Final = 2
 """The most rows on added risks that a fix shows without --details."""
 _LOSSES_OF_PODS: Final = (RiskCode.LOSS, RiskCode.OUTAGE, RiskCode.PREEMPTION)
-_RESULT_TEMPLATES: Final = {
+_RESULT_TEMPLATES: Final = frozendict() | {
     RiskCode.STUCK: "{name} gets its pods",
     RiskCode.LOSS: "{name} ends with {after}",
     RiskCode.OUTAGE: "{name} keeps {lowest}",
@@ -45,7 +43,7 @@ _RESULT_TEMPLATES: Final = {
     RiskCode.NO_ROLLOUT: "its next rollout completes",
 }
 """For each kind of risk, the sentence that says that a fix has removed it."""
-_REMAINING_RISKS: Final = {
+_REMAINING_RISKS: Final = frozendict() | {
     RiskCode.LOSS: "end with fewer Ready pods",
     RiskCode.OUTAGE: "lack Ready pods for a time",
     RiskCode.PREEMPTION: "lose pods to preemption",

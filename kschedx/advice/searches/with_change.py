@@ -10,8 +10,6 @@ stuck drain. `world.target_workloads` are the workloads that the user's change w
 parts if other workloads with the same cause get the same edits.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from functools import cached_property
 from itertools import takewhile
@@ -81,6 +79,7 @@ from kschedx.replay.simulate.effect import Effect, Range
 from kschedx.replay.simulate.outcome import Outcome
 from kschedx.rows.dips import deepened, dip_to
 from kschedx.rows.row import Label, Row
+lazy from kschedx.advice.trials.before_change import assess_before_change, with_outcome_as_printed
 
 _LONG_SECONDS: Final = 120
 """A fix states a drain's duration above this only if it can say where the time comes from."""
@@ -138,8 +137,6 @@ class WithChange(FixContext):
     def assess(self, fix: Fix) -> Fix:
         tried = self.tried
         if self._is_made_before_change(fix):
-            from kschedx.advice.trials.before_change import assess_before_change  # rarely needed
-
             fix, tried = assess_before_change(fix, tried, self._pod)
         if not fix.solves_problem:
             return fix
@@ -148,8 +145,6 @@ class WithChange(FixContext):
         # The rows of a blocked drain compare its end with that of the drain without the fix.
         if fix.trial.effects_before_change is None or tried.goal.drain:
             return fix
-        from kschedx.advice.trials.before_change import with_outcome_as_printed
-
         fix, tried = with_outcome_as_printed(fix, tried, self.tried)
         return replace(fix, context=replace(self, tried=tried, of_edits=self.tried))
 

@@ -52,6 +52,10 @@ from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.simulate.control_plane import ControlPlane
 from kschedx.replay.simulate.controllers.templates import pod_from_template
 from kschedx.rows.refusals import refusal_reason
+lazy from kschedx.advice.remedies.put_back import put_culprits_back
+lazy from kschedx.advice.remedies.refusal_search import RefusalSolver
+lazy from kschedx.advice.remedies.roll_back import rollback_fix
+lazy from kschedx.advice.remedies.untested_way_back import with_untested_ways_back
 
 
 class WorkloadSearch(FixSearch):
@@ -96,8 +100,6 @@ class WorkloadSearch(FixSearch):
         return candidates
 
     def _with_untested_ways_back(self, candidates: list[Fix], workload: Workload) -> list[Fix]:
-        from kschedx.advice.remedies.untested_way_back import with_untested_ways_back
-
         pod = _new_pod_of(workload)
         context = InCluster(scope_for(pod, self.investigation.evidence.cluster))
         fixes = with_untested_ways_back(candidates, self.investigation, pod)
@@ -126,8 +128,6 @@ class WorkloadSearch(FixSearch):
             steps = Proposals(self.investigation).manual_steps
             return [Fix.of_manual_step(replace(step, expected_result=result)) for step in steps]
         elif isinstance(diagnosis, Refused | Suspended) and isinstance(workload, Workload):
-            from kschedx.advice.remedies.refusal_search import RefusalSolver
-
             solver = RefusalSolver(workload, evidence.snapshot, self._plane)
             solved = solver.solve(review, self.investigation)
             scope = solver.scope(is_new_pod=False)
@@ -175,8 +175,6 @@ class WorkloadSearch(FixSearch):
         """Return the fix that takes back the culprits of all obstacles, if there is one."""
         if not self.investigation.obstacles:
             return []
-        from kschedx.advice.remedies.put_back import put_culprits_back
-
         edit = put_culprits_back(self.investigation)
         pod = _new_pod_of(workload)
         fix = self._outcomes.simulate_fix(Fix((edit,)), pod) if edit else None
@@ -212,8 +210,6 @@ class WorkloadSearch(FixSearch):
 
         The API server must accept the old pods, and the simulated rollback must complete.
         """
-        from kschedx.advice.remedies.roll_back import rollback_fix
-
         cluster = self.investigation.evidence.cluster
         pods = subject_of(self.investigation.evidence).pods
         undo = UndoRollout.of(workload, cluster.snapshot)

@@ -7,8 +7,6 @@ Harm of a fix on the card come from its commands. New nodes are added before the
 trial of the edits stands.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from functools import cached_property
 from itertools import dropwhile

@@ -6,8 +6,6 @@ first. A `Scenario` is a change that is ready to be simulated, and `world.target
 workloads that it writes.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from functools import partial
 from typing import Any

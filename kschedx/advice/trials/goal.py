@@ -70,6 +70,7 @@ from kschedx.replay.simulate.orders import Choices
 from kschedx.replay.simulate.outcome import Outcome
 from kschedx.replay.simulate.scenario import Simulated
 from kschedx.replay.simulate.world import World
+lazy from kschedx.advice.trials.missing_objects import edits_for_missing_objects
 
 
 class GoalSearch(RiskOfChange):
@@ -160,8 +161,6 @@ class GoalSearch(RiskOfChange):
         obstacles = self.risk.obstacles
         if proposed.scenario or not any(each.missing_object for each in obstacles[1:]):
             return proposed
-        from kschedx.advice.trials.missing_objects import edits_for_missing_objects  # rarely needed
-
         edits = proposed.edits
         more = edits_for_missing_objects(
             edits, obstacles, self.workload_after(), self.run.world.snapshot

@@ -8,7 +8,7 @@ most of them give up when the command has reached its limit of work.
 
 from collections.abc import Sequence
 from itertools import dropwhile
-from typing import TYPE_CHECKING, Any, cast
+from typing import Any, cast
 
 from kschedx.advice.commands.edit_steps import pods_to_recreate
 from kschedx.advice.edits.added_nodes import AddNode
@@ -42,9 +42,8 @@ from kschedx.replay.simulate.experiment import LACKING_STOP_CODES, Experiment, W
 from kschedx.replay.simulate.initial_state import InitialState
 from kschedx.replay.simulate.outcome import Outcome
 from kschedx.replay.simulate.pod_limit import MAX_PODS_IN_SEARCH
-
-if TYPE_CHECKING:
-    from kschedx.advice.trials.as_printed import CommandsRun
+lazy from kschedx.advice.trials.as_printed import CommandsRun
+lazy from kschedx.advice.trials.next_rollout import repeat_rollout
 
 _Key = tuple[str, Edits]
 """A pod's "namespace/name", and the edits that are simulated for its workload."""
@@ -120,8 +119,6 @@ class OutcomeSimulator:
 
         Return None if that is not known.
         """
-        from kschedx.advice.trials.next_rollout import repeat_rollout
-
         without_edits = self._waiting.experiment(pod)
         return repeat_rollout(
             edits,
@@ -183,8 +180,6 @@ class OutcomeSimulator:
 
         If the commands cannot be simulated, the outcome of the edits is completed instead.
         """
-        from kschedx.advice.trials.as_printed import CommandsRun  # only a card's fixes need it
-
         of_edits = fix.outcome
         outcome = None
         owner = self._waiting.experiment(pod).owner
@@ -211,8 +206,6 @@ class OutcomeSimulator:
 
         This is for `edits` of fields that `Pod` lacks, which only their commands can show.
         """
-        from kschedx.advice.trials.as_printed import CommandsRun
-
         owner = self._waiting.experiment(pod).owner
         with Allowance(SearchKind.COMMANDS_OF_FIX):
             run = CommandsRun.of(steps, pod, self.cluster, self.control_plane, owner)

@@ -6,8 +6,6 @@ is all it sees, so the same remedies serve `why`, `try`, `check` and the simulat
 for those commands differ only in how they test the edits.
 """
 
-from __future__ import annotations
-
 from abc import ABC, abstractmethod
 
 from kschedx.advice.edits.edit import Edit, Edits

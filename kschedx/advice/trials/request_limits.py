@@ -22,7 +22,7 @@ from kschedx.model.cluster.views.cluster_view import ClusterView
 from kschedx.replay.simulate.outcome import Outcome
 from kschedx.rows.row import Label, Row
 
-_STEPS: Final = {CPU: 1, MEMORY: 2**20}
+_STEPS: Final = frozendict() | {CPU: 1, MEMORY: 2**20}
 """The precision of the search for each resource: 1m of cpu, and 1Mi of memory."""
 _SHARE_OF_WORK: Final = 1
 """The work that the search may do, as a multiple of `MAX_EXTRA_WORK`."""

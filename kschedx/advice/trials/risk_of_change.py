@@ -11,7 +11,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from functools import cached_property
 from itertools import chain
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from kschedx.advice.edits.edit import Edit, Edits
 from kschedx.advice.edits.workloads import ReduceReplicas
@@ -35,11 +35,8 @@ from kschedx.model.snapshot.snapshot import key_of
 from kschedx.replay.simulate.controllers.templates import pod_from_template
 from kschedx.replay.simulate.effect_reader import active_pods_of
 from kschedx.replay.simulate.scenario import Simulated
-
-if TYPE_CHECKING:
-    from kschedx.changes.deploy.simulated import SimulatedScript
-    from kschedx.changes.scenarios.drain.analysis import DrainAnalysis
-
+lazy from kschedx.changes.deploy.simulated import SimulatedScript
+lazy from kschedx.changes.scenarios.drain.analysis import DrainAnalysis
 
 LIMIT_KINDS: Final = (LimitRange, ResourceQuota)
 """The kinds of limits that a fix may correct after the script has written them."""

@@ -3,8 +3,6 @@
 The `thieves` of a rollout are other pods that take the room which it frees.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from kschedx.advice.edits.moves import replicas

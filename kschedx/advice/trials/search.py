@@ -13,7 +13,7 @@ from __future__ import annotations
 
 import math
 from collections.abc import Iterable, Sequence
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
 from kschedx.advice.edits.added_nodes import AddNode
 from kschedx.advice.edits.corrections import CorrectNodeLabel
@@ -28,9 +28,7 @@ from kschedx.advice.trials.review import Review
 from kschedx.base.record import Record, replace
 from kschedx.base.work import Allowance, SearchKind, Units, charge_work, stop_if_out_of_work
 from kschedx.model.cluster.workloads.ownership import Owner
-
-if TYPE_CHECKING:
-    from kschedx.replay.simulate.scenario import Scenario
+lazy from kschedx.replay.simulate.scenario import Scenario
 
 _PATIENCE_FOR_CLUSTER_FIX: Final = 3
 """A search goes on this many times as long while none of its fixes changes the cluster."""

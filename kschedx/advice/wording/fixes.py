@@ -34,6 +34,7 @@ from kschedx.model.cluster.workloads.ownership import template_owner
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.rows.evictions import restart_group_clause
 from kschedx.rows.row import Label, Row, not_simulated_row, result_row
+lazy from kschedx.advice.edits.put_parts_back import PutPartsBack
 
 
 def scope_for(
@@ -237,8 +238,6 @@ def _goes_back_to_running_pods(fix: Fix) -> bool:
         return True
     if not (isinstance(edit, PodEdit) and edit.restores_template):
         return False
-    from kschedx.advice.edits.put_parts_back import PutPartsBack
-
     return isinstance(edit, PutPartsBack) and edit.is_whole_change
 
 

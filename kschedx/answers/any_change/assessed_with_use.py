@@ -13,6 +13,8 @@ from kschedx.answers.question.setup import Setup
 from kschedx.base.work import work_checkpoint
 from kschedx.changes.detection.result import ChangeResult
 from kschedx.model.snapshot.snapshot import Snapshot
+lazy from kschedx.answers.question.live_use import with_metrics_after_simulation
+lazy from kschedx.changes.scenarios.pending_pod import evidence_of
 
 
 def assess_with_pod_metrics(
@@ -30,9 +32,6 @@ def assess_with_pod_metrics(
     result = assess_in(snapshot)
     if setup.read_metrics is None or not result.assessment.risks:
         return result
-    from kschedx.answers.question.live_use import with_metrics_after_simulation
-    from kschedx.changes.scenarios.pending_pod import evidence_of
-
     world = result.world
     waiting = [live for live in world.store.pods.values() if live.active and not live.node]
     # The pods that the change has created matter more than those that were waiting before it.

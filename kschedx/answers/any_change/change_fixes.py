@@ -8,6 +8,10 @@ from kschedx.advice.pipeline import FixSearch, advise
 from kschedx.advice.searches.change_fixes import ChangeFixes
 from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.verdicts.repairs import repairs_of
+lazy from kschedx.advice.remedies.corrections.corrected import CorrectionResult
+lazy from kschedx.advice.remedies.corrections.repairs import untested_repairs
+lazy from kschedx.advice.searches.corrected import SearchWithCorrections
+lazy from kschedx.advice.searches.risk import ChangeSearch
 
 
 def search_change_fixes(result: ChangeResult, *, wants_all: bool) -> ChangeFixes:
@@ -17,17 +21,10 @@ def search_change_fixes(result: ChangeResult, *, wants_all: bool) -> ChangeFixes
     """
     if not result.assessment.risks:
         return ChangeFixes()
-    # The import is local, so that a change without a risk does not pay for loading the search.
-    from kschedx.advice.searches.risk import ChangeSearch
-
     search: FixSearch = ChangeSearch.of_change(result, wants_all=wants_all)
     leading = result.assessment.leading_risk
     if repairs_of(leading):
         # Only `try` and `check` can assess the change again with other values in its manifests.
-        from kschedx.advice.remedies.corrections.corrected import CorrectionResult
-        from kschedx.advice.remedies.corrections.repairs import untested_repairs
-        from kschedx.advice.searches.corrected import SearchWithCorrections
-
         corrected = CorrectionResult(mistake_fixes=untested_repairs(leading, result))
         search = SearchWithCorrections(search, corrected)
     return ChangeFixes.of(advise(search))

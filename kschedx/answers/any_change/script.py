@@ -56,6 +56,8 @@ from kschedx.output.reports.what_if import BrokenWorkload, ScriptReport, TriedCo
 from kschedx.replay.simulate.effect import Effect, worst_first, worst_per_workload
 from kschedx.replay.simulate.effect_reader import workload_of_event
 from kschedx.replay.simulate.initial_state import SIMULATED_UID_PREFIX
+lazy from kschedx.advice.searches.script import script_fixes
+lazy from kschedx.answers.question.needed_links import with_link_ends_for
 
 _AT_ONCE: Final = "commands follow each other at once, except for those that wait"
 """An assumption of the simulation, which every report lists."""
@@ -149,9 +151,6 @@ def _search_fixes(result: ChangeResult, run: SimulatedScript, *, wants_all: bool
     # A doubt is something that could not be checked. It may have a fix if it names objects.
     if not (assessment.risks or any(doubt.objects for doubt in assessment.doubts)):
         return ChangeFixes()
-    # The import is local, so that a harmless script does not pay for loading the search.
-    from kschedx.advice.searches.script import script_fixes
-
     return script_fixes(result, run, wants_all=wants_all)
 
 
@@ -180,8 +179,6 @@ def _assess_with_links(
     restore_work_limit = work_checkpoint()
     result = _assess(script, setup, options, snapshot)
     while setup.read_link_ends and (result.writes or result.untracked_deletions):
-        from kschedx.answers.question.needed_links import with_link_ends_for
-
         with_link_ends = with_link_ends_for([result], snapshot, setup)
         if with_link_ends is snapshot:
             break

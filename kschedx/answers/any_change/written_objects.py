@@ -20,6 +20,8 @@ from kschedx.model.snapshot.server_review import NeededRight
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.apiserver.objects.version import Version
 from kschedx.replay.apiserver.write import Stored, Write
+lazy from kschedx.changes.deploy.needed_rights import rights_needed_by
+lazy from kschedx.changes.deploy.simulated import ScriptRun
 
 
 def writes_of_script(snapshot: Snapshot, script: Script, setup: Setup) -> Sequence[Write]:
@@ -36,9 +38,6 @@ def requests_of_script(
     Each workload that tries to create pods, as in a drain, also gets a write that changes nothing.
     That way, the cluster is asked about its new pods too.
     """
-    from kschedx.changes.deploy.needed_rights import rights_needed_by
-    from kschedx.changes.deploy.simulated import ScriptRun
-
     control_plane = control_plane_of(setup, snapshot)
     simulated = ScriptRun.of(control_plane, snapshot, script, Timing()).simulate()
     events = simulated.world.events

@@ -45,6 +45,10 @@ from kschedx.output.reports.capacity import (
 )
 from kschedx.replay.engine.scheduler import Ability
 from kschedx.rows.row import Label, Row, in_label_order
+lazy from kschedx.answers.capacity.devices import count_devices
+lazy from kschedx.answers.question.live_use import MAX_PODS, with_metrics_to_save
+lazy from kschedx.model.api.karpenter import NodePool
+lazy from kschedx.model.cluster.workloads.use import have_metrics_failed, use_of
 
 
 class CapacityQuestion(Record):
@@ -168,9 +172,6 @@ def _measure_use(
     """Return the cpu and memory that each pod with metrics uses, and the notes on missing ones."""
     if setup.read_metrics is None and not snapshot.all(PodMetrics):
         return {}, []
-    from kschedx.answers.question.live_use import MAX_PODS, with_metrics_to_save
-    from kschedx.model.cluster.workloads.use import have_metrics_failed, use_of
-
     if setup.read_metrics is not None:
         if len(snapshot.all(Pod)) > MAX_PODS:
             text = f"use is not checked: metrics are read for at most {MAX_PODS:,} pods"
@@ -321,8 +322,6 @@ def _count_devices(snapshot: Snapshot) -> dict[str, dict[str, tuple[int, int]]] 
     # Most clusters have no devices, and then need not load their types.
     if not any(kind.kind_name == "ResourceSlice" for kind in snapshot.objects):
         return {}
-    from kschedx.answers.capacity.devices import count_devices
-
     return count_devices(snapshot)
 
 
@@ -362,8 +361,6 @@ def _as_pool(
 
 
 def _karpenter_limits(pool: Pool, snapshot: Snapshot) -> tuple[str, ...]:
-    from kschedx.model.api.karpenter import NodePool
-
     node_pool = snapshot.get(NodePool, pool.name)
     limits = (node_pool.spec.limits if node_pool else None) or {}
     return tuple(f"{amount} {resource}" for resource, amount in sorted(limits.items()))

@@ -70,6 +70,7 @@ from kschedx.model.snapshot.wanted_kind import WantedKind
 from kschedx.output.reports.check import Checked, problem_key
 from kschedx.replay.simulate.change import Change
 from kschedx.replay.simulate.scenario import PlainChange
+lazy from kschedx.advice.searches.audit import fixes_for_waiting_fault
 
 MAX_FIXED_PROBLEMS: Final = 3
 """The number of problems that get a fix on the short screen, which must have room for the rest."""
@@ -272,8 +273,6 @@ def _with_fixes(
     for position, (first, *others) in enumerate(by_cause.values()):
         fixes: tuple[Fix, ...] = ()
         if first.assessment.risks and (max_problems is None or position < max_problems):
-            from kschedx.advice.searches.audit import fixes_for_waiting_fault  # slow to import
-
             fixes = fixes_for_waiting_fault(first, [other.object for other in others], audit)
         yield replace(first, fixes=fixes, facts=None)
         yield from (replace(other, facts=None) for other in others)

@@ -6,8 +6,6 @@ object, such as a Deployment whose new pods fit no node. The "base" is the previ
 manifests; what is already wrong with it is not reported.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from functools import partial
 
@@ -72,6 +70,7 @@ from kschedx.model.cluster.workloads.expendable import (
 from kschedx.model.snapshot.snapshot import Snapshot, Source
 from kschedx.output.reports.check import Checked, CheckReport
 from kschedx.replay.apiserver.evidence import evidence_for
+lazy from kschedx.findings.removal_warnings import with_warnings_of_one_case
 
 
 def check(snapshot: Snapshot, change: ManifestChange, setup: Setup) -> CheckReport:
@@ -292,8 +291,6 @@ def _collect_findings(
     if removals is None:
         new, in_base = compare_with_base(findings, change, plan, find_in)
     else:
-        from kschedx.findings.removal_warnings import with_warnings_of_one_case  # rarely needed
-
         # It is unknown whether the apply removes what the manifests lack, so check both cases.
         if_removed, _ = find_in(removals.plan_if_removed, with_fixes=False)
         # That a deletion is not simulated is worth a note only if the deletion is certain.

@@ -6,8 +6,6 @@ module renders it into one change of manifests for each cluster. The caller chec
 from which rendering starts, and the "base" is the version before the change.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from functools import cached_property, partial
 

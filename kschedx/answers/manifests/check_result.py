@@ -4,8 +4,6 @@ The check of each cluster gives a `CheckResult`. Uncertain errors are then downg
 of several clusters are merged, and a new baseline accepts the findings. `check_report` comes last.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from itertools import chain
 

@@ -7,8 +7,6 @@ the path of a field as a tuple of keys and indexes, and a `WantedChanges` holds 
 fix wants applied to rendered objects.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Sequence
 from difflib import SequenceMatcher

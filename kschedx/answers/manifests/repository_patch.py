@@ -5,8 +5,6 @@ warning. The patched repository is rendered and checked again. A fix that does n
 finding, or that causes a new one, is dropped from the patch, and a note says why.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping, Sequence
 
 from kschedx.answers.manifests.check_repository import RenderedRepository

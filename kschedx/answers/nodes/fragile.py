@@ -5,8 +5,6 @@ With `--each`, every node or zone is drained or fails on its own, and each such 
 It then words the result, such as "the loss of one node can take 2 workloads down for good".
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from typing import Final

@@ -6,8 +6,6 @@ blocked drain stops at its first blocker and hides any others. It is therefore s
 PodDisruptionBudgets that blocked it.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Sequence
 from typing import Final

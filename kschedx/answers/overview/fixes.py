@@ -32,6 +32,7 @@ from kschedx.output.reports.overview import OverviewRow
 from kschedx.output.reports.why import WhyReport
 from kschedx.replay.simulate.effect import harmed_effects
 from kschedx.rows.row import Label, Row
+lazy from kschedx.answers.overview.joint_fixes import with_fixes_for_row
 
 AnswerFor = Callable[[str, Sequence[Row], Callable[[WhyParts], WhyParts] | None], WhyReport]
 """The function that answers `why` for a target, with fixes, and puts the given notes first.
@@ -169,8 +170,6 @@ def _report_with_full_answer(
     def for_whole_row(own_parts: WhyParts) -> WhyParts:
         if len(row.owners) == 1:
             return own_parts
-        from kschedx.answers.overview.joint_fixes import with_fixes_for_row  # rarely needed
-
         return with_fixes_for_row(own_parts, row, replays, lambda key: answer_for(key, (), None))
 
     effects = replays.setup.what_if_effects

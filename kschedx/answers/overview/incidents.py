@@ -26,7 +26,7 @@ from kschedx.model.ecosystem.taints import TROUBLES
 from kschedx.output.reports.explanation import ReportedDiagnosis
 from kschedx.output.reports.overview import Incident, IncidentKind, OverviewRow
 
-_AWAITED_NODES_FACT: Final = {
+_AWAITED_NODES_FACT: Final = frozendict() | {
     "unhealthy-nodes": "nodes",
     "spread-blocked": "nodes",
     "partner-misplaced": "nodes",

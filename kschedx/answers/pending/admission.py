@@ -8,8 +8,6 @@ whole, with its pods and its Workload, which is Kueue's object that asks for the
 no node.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterable, Sequence
 from functools import cached_property
 from typing import Final, Protocol
@@ -67,6 +65,7 @@ from kschedx.output.reports.explanation import ReportedDiagnosis
 from kschedx.replay.autoscalers.factory import autoscaler_of
 from kschedx.replay.kueue.results import AdmissionState, KueueGap, QueueObstacle
 from kschedx.rows.row import Label, Row, in_label_order
+lazy from kschedx.advice.searches.admission import AdmissionSearch
 
 _PER_WORKLOAD_FIELDS: Final = (
     "flavor",
@@ -261,8 +260,6 @@ class Admissions:
         fixes = None
         needs_fixes = not (evidence.pending_pod_evidence or isinstance(diagnosis, Admitted))
         if wanted.with_fixes and needs_fixes:
-            from kschedx.advice.searches.admission import AdmissionSearch
-
             fixes = advise(
                 AdmissionSearch(evidence, diagnosis, reported.leads, wanted.asks_for_evictions)
             )

@@ -5,8 +5,6 @@ what kschedx found by replaying the scheduler. The `best_nodes` of an attempt ar
 and are empty if no node fits.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import partial
 

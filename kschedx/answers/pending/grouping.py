@@ -5,8 +5,6 @@ Each pod arrives here with the `Outline` of its causes, and the first pod of eac
 put into words.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Container, Iterable, Iterator, Sequence
 from functools import partial

@@ -85,7 +85,7 @@ def _results_by_plugin(
     return tuple(rules)
 
 
-_RESULTS: Final = {
+_RESULTS: Final = frozendict() | {
     FilterResult.FITS: RuleResult.PASSES,
     FilterResult.NOT_CHECKED: RuleResult.NOT_CHECKED,
 }

@@ -42,6 +42,10 @@ from kschedx.output.reports.queues import QueueRow
 from kschedx.replay.engine.batch import Batch
 from kschedx.replay.engine.scheduler import Ability, Scheduler
 from kschedx.rows.row import Label, Row
+lazy from kschedx.advice.remedies.queues.pod_groups import GroupSolver
+lazy from kschedx.advice.searches.solver import SolverSearch
+lazy from kschedx.advice.wording.fixes import scope_for
+lazy from kschedx.replay.simulate.batch_evictions import BatchEvictions
 
 
 @with_work_limit
@@ -145,8 +149,6 @@ class BatchSession(Record):
 
     def afterwards(self) -> Self:
         """Replay the session after all pods that are evicted or terminating have ended."""
-        from kschedx.replay.simulate.batch_evictions import BatchEvictions
-
         return self.on(BatchEvictions(self.batch, self.cluster).cluster_afterwards())
 
 
@@ -245,10 +247,6 @@ def find_fixes(
         return advise(KnownFixes([step]))
     if not explanation.state.is_problem:
         return None
-    from kschedx.advice.remedies.queues.pod_groups import GroupSolver
-    from kschedx.advice.searches.solver import SolverSearch
-    from kschedx.advice.wording.fixes import scope_for
-
     solver = GroupSolver(
         session.batch.groups[explanation.name],
         session.batch,

@@ -15,6 +15,8 @@ from kschedx.model.api.kueue import ClusterQueue, LocalQueue
 from kschedx.model.api.volcano import Queue
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.output.reports.queues import ClusterQueueRow, FlavorQuota, QueueRow, QueuesReport
+lazy from kschedx.diagnosis.kueue.clauses import KUEUE_RELEASE, describe_gap, describe_inactivity
+lazy from kschedx.replay.kueue.replay import replay_admission
 
 
 def queues(
@@ -29,8 +31,6 @@ def queues(
     """
     if not snapshot.all(ClusterQueue):
         return _volcano_report(snapshot, setup, on_progress)
-    from kschedx.diagnosis.kueue.clauses import KUEUE_RELEASE
-
     cluster_queues, notes = _replay_kueue(snapshot, namespace)
     volcano = None
     if snapshot.all(Queue):
@@ -61,9 +61,6 @@ def _replay_kueue(
     snapshot: Snapshot, namespace: str | None
 ) -> tuple[list[ClusterQueueRow], list[str]]:
     """Return Kueue's ClusterQueues after it has admitted what it can, and the notes on them."""
-    from kschedx.diagnosis.kueue.clauses import describe_gap, describe_inactivity
-    from kschedx.replay.kueue.replay import replay_admission
-
     replay = replay_admission(snapshot)
     local_queues = dict[str, list[str]]()  # their keys, by the name of the ClusterQueue
     used_by_namespace = set()

@@ -6,13 +6,11 @@ and searches for fixes. The pods of a cluster may use several schedulers, so com
 `AllReplays`, which has the right `Replay` for each pod.
 """
 
-from __future__ import annotations
-
 import itertools
 from collections.abc import Callable, Iterable, Sequence
 from functools import cached_property
 from itertools import islice
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from kschedx.advice.fixes import Fixes
 from kschedx.advice.pipeline import advise
@@ -46,10 +44,9 @@ from kschedx.replay.autoscalers.autoscaler import AutoscalerSettings
 from kschedx.replay.autoscalers.factory import Autoscaling, autoscaling_of
 from kschedx.replay.engine.attempt import Attempt
 from kschedx.replay.engine.scheduler import Ability, Scheduler
-
-if TYPE_CHECKING:
-    from kschedx.diagnosis.kueue.view import KueueView
-    from kschedx.replay.autoscalers.autoscaler import Autoscaler
+lazy from kschedx.answers.pending.unknown_fields import drop_unproven_results
+lazy from kschedx.diagnosis.kueue.view import KueueView
+lazy from kschedx.replay.autoscalers.autoscaler import Autoscaler
 
 _MAX_REPORTS: Final = 3
 """The most faults from events and conditions that are listed for a job in a queue."""
@@ -153,8 +150,6 @@ class Replay:
                 evidence = replace(evidence, autoscaler=autoscaler)
         if not self.snapshot.coverage.has_excerpts:
             return evidence
-        from kschedx.answers.pending.unknown_fields import drop_unproven_results
-
         # With partial input, such as pasted text, keep only what does not rest on unknown fields.
         return drop_unproven_results(evidence)
 

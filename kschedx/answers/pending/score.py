@@ -9,6 +9,7 @@ from kschedx.diagnosis.replay import as_new_pod
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.output.reports.score import ScoreReport, score_report
 from kschedx.replay.engine.scheduler import Ability
+lazy from kschedx.answers.pending.pod_groups import require_batch_kinds
 
 
 def score(snapshot: Snapshot, target: str, namespace: str | None, setup: Setup) -> ScoreReport:
@@ -21,8 +22,6 @@ def score(snapshot: Snapshot, target: str, namespace: str | None, setup: Setup) 
     scheduler = setup.scheduler_for(pod)
     scheduler.require(Ability.SCORE)
     if Ability.BATCH in scheduler.abilities:
-        from kschedx.answers.pending.pod_groups import require_batch_kinds
-
         require_batch_kinds(snapshot)
     view, cluster = as_new_pod(pod, setup.view_of(snapshot, scheduler))
     attempt = scheduler.rank(view, cluster)

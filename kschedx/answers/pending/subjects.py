@@ -6,8 +6,6 @@ diagnoses its own problems, such as pods that cannot be created. Its Pending pod
 separately.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from functools import partial
 from typing import Final
@@ -55,6 +53,16 @@ from kschedx.model.snapshot.snapshot import Snapshot, key_of
 from kschedx.output.reports.explanation import ExplainedWorkload, ReportedDiagnosis
 from kschedx.replay.engine.scheduler import Ability
 from kschedx.rows.row import Label, Row
+lazy from kschedx.advice.searches.workload import WorkloadSearch
+lazy from kschedx.answers.question.assumed_nodes import with_assumed_nodes
+lazy from kschedx.diagnosis.diagnoses.scheduler.not_replayed import shown_state
+lazy from kschedx.diagnosis.diagnoses.storage.claims import ClaimDiagnosis
+lazy from kschedx.diagnosis.diagnoses.workloads import recovery
+lazy from kschedx.diagnosis.diagnoses.workloads.states import (
+    PodsNotReady,
+    WorkloadDiagnosis,
+    count_unseen_pods,
+)
 
 OTHER_SUBJECTS: Final = (CronJob, PersistentVolumeClaim, PodDisruptionBudget, Node, Namespace)
 """The kinds besides pods and workloads that `why` can be asked about."""
@@ -159,14 +167,10 @@ class InvestigatedSubject(Record):
         """Return the fixes for the subject itself, found by simulations if that is possible."""
         if self.investigation is None:
             return self.manual_fixes
-        from kschedx.advice.searches.workload import WorkloadSearch
-
         investigation = self.investigation
         snapshot = replays.snapshot
         if investigation.evidence.cluster.lacks_nodes and self.state.has_certain_refusal:
             # Only a whole rollout shows how much quota it needs, so give it nodes to run on.
-            from kschedx.answers.question.assumed_nodes import with_assumed_nodes
-
             snapshot = with_assumed_nodes(snapshot)
             cluster = investigation.evidence.cluster.updated_to(snapshot)
             evidence = replace(investigation.evidence, cluster=cluster)
@@ -199,8 +203,6 @@ def _after_waiting(now: InvestigatedSubject, replays: AllReplays) -> Investigate
     present = now.investigation
     if present is None:
         return now
-    from kschedx.diagnosis.diagnoses.workloads import recovery
-
     subject = present.evidence.subject
     assert subject is not None
     if present.decisive_lead is not None:  # such as a broken controller, or a misspelt image
@@ -225,8 +227,6 @@ def _after_waiting(now: InvestigatedSubject, replays: AllReplays) -> Investigate
 
 def _investigate_present_state(subject: Subject, replays: AllReplays) -> InvestigatedSubject:
     """Like `investigate_subject`, but without a look at what waiting brings."""
-    from kschedx.diagnosis.diagnoses.workloads.states import PodsNotReady, WorkloadDiagnosis
-
     if (unused_claim := _investigate_unused_claim(subject, replays)) is not None:
         return unused_claim
     investigation = investigate(replays.evidence_of(subject))
@@ -286,9 +286,6 @@ def _investigate_unused_claim(subject: Subject, replays: AllReplays) -> Investig
     )
     if claim.status.phase == "Bound" or (waits_for_first_pod(claim, snapshot) and not is_asked_for):
         return None
-    from kschedx.diagnosis.diagnoses.scheduler.not_replayed import shown_state
-    from kschedx.diagnosis.diagnoses.storage.claims import ClaimDiagnosis
-
     # The made-up pod tolerates every taint, so that only the claim can keep it Pending.
     volume = Volume("data", persistent_volume_claim=ClaimVolume(claim.name))
     spec = PodSpec(volumes=(volume,), tolerations=(Toleration(operator="Exists"),))
@@ -342,8 +339,6 @@ def held_up_workloads(
         subject = Subject(workload, pods, state)
         now = _investigate_present_state(subject, replays)
         if replays.snapshot.coverage.lacks_pods:
-            from kschedx.diagnosis.diagnoses.workloads.states import count_unseen_pods
-
             # The workload's status may count pods that the input does not have.
             unseen = count_unseen_pods(replays.evidence_of(subject))
             now = replace(now, state=replace(state, existing=state.existing + unseen))

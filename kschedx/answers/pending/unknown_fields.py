@@ -37,6 +37,7 @@ from kschedx.model.cluster.workloads.ownership import template_owner
 from kschedx.model.snapshot import unknown_fields as unknown
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.engine.attempt import Attempt
+lazy from kschedx.diagnosis.diagnoses.storage.provisioners import bindable_volume_name
 
 _CODES_WITHOUT_REPLAY: Final = (
     "kinds-not-read",
@@ -56,7 +57,7 @@ _CODES_OF_FITTING_PODS: Final = (
 """The codes of the diagnoses which claim that no scheduling rule rejects the pod."""
 _CODES_FROM_NODE_TABLE: Final = ("cordoned-nodes", "unhealthy-nodes")
 """The codes of the diagnoses for which the table of `kubectl get nodes` shows enough."""
-_CONFIRMING_TEXTS: Final = {
+_CONFIRMING_TEXTS: Final = frozendict() | {
     "resource-missing": "Insufficient {}",
     "pod-too-large": "Insufficient {}",
     "topology-label-missing": "missing required label",
@@ -197,8 +198,6 @@ def _gap_in_storage_or_workload(code: str, evidence: Evidence) -> InputGap | Non
 
     `code` is the code of the diagnosis. Return None if no such field is needed.
     """
-    from kschedx.diagnosis.diagnoses.storage.provisioners import bindable_volume_name
-
     pod = evidence.pod
     snapshot = evidence.snapshot
     unbound_claims = [

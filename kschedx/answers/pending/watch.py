@@ -46,7 +46,7 @@ _UNKNOWN_SITUATIONS: Final = (
     Situation.SCHEDULER_NOT_SERVED,
 )
 """The situations in which it is unknown what would help a pod."""
-_STAGES_BY_FOLDER: Final[Mapping[str, tuple[FunnelStage, ...]]] = {
+_STAGES_BY_FOLDER: Final[Mapping[str, tuple[FunnelStage, ...]]] = frozendict() | {
     "capacity": (FunnelStage.HARDWARE, FunnelStage.CAPACITY),
     "devices": (FunnelStage.HARDWARE, FunnelStage.CAPACITY),
     "neighbours": (FunnelStage.STATE, FunnelStage.NEIGHBOURS, FunnelStage.CAPACITY),

@@ -7,12 +7,9 @@ group. The results are collected as `WhyParts`, from which the report is built a
 search for fixes is slow, so a *preview* of the answer is passed to `on_settled` first.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Sequence
 from contextlib import suppress
 from functools import partial
-from typing import TYPE_CHECKING
 
 from kschedx.answers.pending.explaining import describe, summarize, verdict_of
 from kschedx.answers.pending.explanation_parts import DescribedPod, PodFixes
@@ -83,10 +80,22 @@ from kschedx.output.reports.pod_verdict import PodVerdict
 from kschedx.output.reports.settled import OnSettled, Settled, ignore_unfinished
 from kschedx.output.reports.why import WhyReport, dead_node_rows
 from kschedx.rows.row import Label, Row
-
-if TYPE_CHECKING:
-    from kschedx.answers.pending.admission import Admissions
-    from kschedx.diagnosis.kueue.owners import QueuedJob
+lazy from kschedx.answers.overview.fixes import overview_report_with_fixes
+lazy from kschedx.answers.overview.notes import (
+    crash_rows,
+    crashing_pods,
+    held_node_rows,
+    nodes_held_by,
+    recovery_rows,
+)
+lazy from kschedx.answers.overview.order import overview_of
+lazy from kschedx.answers.overview.remedies import with_fix_for_remaining_pods
+lazy from kschedx.answers.pending.admission import Admissions
+lazy from kschedx.answers.pending.deleted_pods import with_deleted_pods
+lazy from kschedx.answers.pending.excerpt_subject import guess_target, rest_of_excerpt
+lazy from kschedx.answers.pending.one_node import replay_on_node
+lazy from kschedx.answers.question.live_use import with_metrics_near
+lazy from kschedx.diagnosis.kueue.owners import QueuedJob
 
 
 class WhyQuestion(Record):
@@ -139,8 +148,6 @@ def why(
     audited = audited_object(snapshot, question.target, question.namespace)
     question = replace(question, target=_resolve_target(question, snapshot, setup))
     if setup.read_metrics is not None:  # A live cluster can also tell what the pods really use.
-        from kschedx.answers.question.live_use import with_metrics_near
-
         pods = _find_pods_in_question(question, snapshot, setup)
         snapshot, setup = with_metrics_near(pods, snapshot, setup)
     replays = AllReplays(snapshot, setup, on_progress)
@@ -157,8 +164,6 @@ def why(
     if not (question.with_fixes and is_overview) or snapshot.coverage.has_excerpts:
         parts = _with_fix_for_remaining_pods(parts, overview, question, replays)
         return why_report(parts, overview, all_notes(parts, replays), setup.what_if_effects)
-    from kschedx.answers.overview.fixes import overview_report_with_fixes
-
     return overview_report_with_fixes(
         parts, overview, replays, partial(_answer_for_row, question, replays)
     )
@@ -227,8 +232,6 @@ def _find_pods_in_question(
 def _overview_of(parts: WhyParts, replays: AllReplays) -> tuple[OverviewRow, ...]:
     if not parts.target.asked:  # A single pod needs no overview.
         return ()
-    from kschedx.answers.overview.order import overview_of
-
     return overview_of(parts, replays)
 
 
@@ -238,8 +241,6 @@ def _with_fix_for_remaining_pods(
     """Return the parts with a fix, if a workload's pods fit one by one but not together."""
     if not (question.with_fixes and overview and overview[0].placed_count is not None):
         return parts
-    from kschedx.answers.overview.remedies import with_fix_for_remaining_pods
-
     return with_fix_for_remaining_pods(parts, overview[0], replays)
 
 
@@ -257,8 +258,6 @@ def _explain_question(question: WhyQuestion, replays: AllReplays) -> WhyParts:
     is_open_question = question.target is None and question.selector.empty
     if not (is_pasted_text and is_open_question):
         return _with_deleted_pods(_explain_target(question, replays), question, snapshot)
-    from kschedx.answers.pending.excerpt_subject import guess_target, rest_of_excerpt
-
     # Pasted text is often about one object, which the user then need not name.
     namespace, pods = pods_in(snapshot, question.namespace)
     target = guess_target(pods, snapshot, namespace)
@@ -271,8 +270,6 @@ def _with_deleted_pods(parts: WhyParts, question: WhyQuestion, snapshot: Snapsho
     """Add the pods that were deleted while they were Pending, if no pod waits now."""
     if parts.explanations or not pods_deleted_while_pending(snapshot):
         return parts
-    from kschedx.answers.pending.deleted_pods import with_deleted_pods
-
     return with_deleted_pods(parts, snapshot, question.namespace)
 
 
@@ -349,8 +346,6 @@ def kueue_admissions_of(replays: AllReplays) -> Admissions | None:
     has_queue_label = (QUEUE_LABEL in job.metadata.labels for job in snapshot.all(Job).values())
     if not any(snapshot.all(kind.type_if_loaded) for kind in KUEUE) and not any(has_queue_label):
         return None
-    from kschedx.answers.pending.admission import Admissions
-
     return Admissions(replays)
 
 
@@ -387,8 +382,6 @@ def _explain_object(
         if isinstance(target, Pod):
             return _explain_pod(target, question, replays)
         return _explain_workload(target, question, replays)
-    from kschedx.answers.pending.one_node import replay_on_node
-
     node = find_node(snapshot, question.node)
     if not isinstance(target, Pod):
         groups, state = _explain_workload(target, question.without_previews(), replays)
@@ -431,14 +424,6 @@ def _explain_all_pending(
     question: WhyQuestion, replays: AllReplays, *, is_named_as_target: bool = False
 ) -> WhyParts:
     """Explain all Pending pods that the question's namespace and selector match."""
-    from kschedx.answers.overview.notes import (
-        crash_rows,
-        crashing_pods,
-        held_node_rows,
-        nodes_held_by,
-        recovery_rows,
-    )
-
     snapshot = replays.snapshot
     require_namespace(snapshot, question.namespace)
     namespace, pods = pods_in(snapshot, question.namespace)

@@ -6,8 +6,6 @@ is shown in full. A *replay* is kschedx's own computation of what the scheduler 
 is one labelled line of the answer.
 """
 
-from __future__ import annotations
-
 from collections.abc import Container, Iterator, Sequence
 from contextlib import suppress
 from typing import Final
@@ -41,6 +39,8 @@ from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.output.reports.explanation import ExplainedWorkload, Explanation
 from kschedx.output.reports.why import AlsoReported, WhyReport
 from kschedx.rows.row import Label, Row
+lazy from kschedx.answers.capacity.one_node import node_usage_rows
+lazy from kschedx.answers.manifests.waiting_fault import outlook_of
 
 _UNKNOWN_RULES_NOTE: Final = (
     "a field that the input lacks, such as an affinity or a sidecar, may change the replay"
@@ -67,8 +67,6 @@ def _describe_asked_node(parts: WhyParts, replays: AllReplays) -> Iterator[Row]:
     """Yield the bars of the node that the question names; nothing if it names no node."""
     asked = parts.target.workload if isinstance(parts.target, OneObject) else None
     if asked is not None and asked.kind == Node.kind_name:
-        from kschedx.answers.capacity.one_node import node_usage_rows
-
         yield from node_usage_rows(asked.name, replays.any_cluster)
 
 
@@ -263,8 +261,6 @@ def with_waiting_fault(
     has_fault = parts.explanations or parts.has_faulty_workload or parts.kueue.admissions
     if audited is None or has_fault or not isinstance(parts.target, OneObject):
         return parts
-    from kschedx.answers.manifests.waiting_fault import outlook_of
-
     outlook = outlook_of(audited, replays.snapshot, replays.setup, with_fixes=with_fixes)
     target = replace(parts.target, waiting_fault=outlook.fault, waiting_doubts=outlook.doubts)
     return replace(parts, target=target)

@@ -5,8 +5,6 @@ itself, and asking Kueue. The overview, the notes and the fixes of an overview a
 those parts, and `why_report` then builds the report in one step.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from functools import partial
 from typing import Protocol

@@ -50,7 +50,7 @@ from kschedx.output.reports.victims import EvictedPod
 from kschedx.replay.engine.causes.queues import GroupMissing, GroupNotAdmitted
 from kschedx.rows.row import Label, Row, in_label_order
 
-_RESULT_WITHOUT_EVICTIONS: Final = {
+_RESULT_WITHOUT_EVICTIONS: Final = frozendict() | {
     GroupState.RUNS: GangResult.NOT_WAITING,
     GroupState.FINISHED: GangResult.NOT_WAITING,
     GroupState.STARTS: GangResult.FITS,

@@ -57,6 +57,10 @@ from kschedx.output.reports.settled import Settled, ignore_unfinished
 from kschedx.replay.engine.attempt import Attempt
 from kschedx.replay.engine.scheduler import Ability
 from kschedx.rows.row import Label, Row, in_label_order
+lazy from kschedx.answers.pending.pod_groups import find_volcano_object, require_group_of
+lazy from kschedx.answers.preemption.gangs import preempt_for_first_gang, preempt_for_gang
+lazy from kschedx.answers.question.live_use import with_metrics_near
+lazy from kschedx.model.api.volcano import PodGroup, VolcanoJob
 
 
 @with_work_limit
@@ -85,11 +89,9 @@ def _preempt_for_first_pod(
         and not (pod.spec.node_name or pod.terminating)
         and question.namespace in (None, pod.namespace)
     ]
-    if not waiting and may_name_volcano_group(snapshot, None):
-        from kschedx.answers.preemption.gangs import preempt_for_first_gang
-
-        if volcano_report := preempt_for_first_gang(snapshot, question, setup):
-            return volcano_report
+    may_be_for_gang = not waiting and may_name_volcano_group(snapshot, None)
+    if may_be_for_gang and (volcano_report := preempt_for_first_gang(snapshot, question, setup)):
+        return volcano_report
     if not waiting:
         return PreemptReport(
             scheduler=setup.scheduler.name,
@@ -125,13 +127,9 @@ def _preempt_for_target(
         return _preempt_for_running_workload(workload, snapshot, question, setup)
     pod = find_pod_named(snapshot, question.target, question.namespace)
     if Ability.BATCH in setup.scheduler_for(pod).abilities:
-        from kschedx.answers.preemption.gangs import preempt_for_gang
-
         return preempt_for_gang(pod, snapshot, question, setup, notes)
     setup.scheduler_for(pod).require(Ability.PREEMPT)
     if setup.read_metrics is not None:
-        from kschedx.answers.question.live_use import with_metrics_near
-
         snapshot, setup = with_metrics_near([pod], snapshot, setup)
     trials = PriorityTrials(pod, AllReplays(snapshot, setup).for_pod(pod), setup)
     return _preempt_for_pod(trials, question, (*setup.doubt_rows(snapshot), *notes))
@@ -141,10 +139,6 @@ def _preempt_for_volcano_object(
     snapshot: Snapshot, question: PreemptQuestion, setup: Setup
 ) -> PreemptReport | None:
     """Return the report on a PodGroup or a Volcano Job; None if the target is of another kind."""
-    from kschedx.answers.pending.pod_groups import find_volcano_object, require_group_of
-    from kschedx.answers.preemption.gangs import preempt_for_gang
-    from kschedx.model.api.volcano import PodGroup, VolcanoJob
-
     item = find_volcano_object(snapshot, question.target, question.namespace)
     if isinstance(item, VolcanoJob):
         item = require_group_of(item, snapshot)

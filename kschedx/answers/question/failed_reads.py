@@ -7,7 +7,7 @@ kind that could show a risk.
 """
 
 from collections.abc import Callable, Collection, Sequence
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from kschedx.base.errors import KschedxError
 from kschedx.base.words import join_few_names
@@ -19,12 +19,11 @@ from kschedx.model.api.pod import Pod
 from kschedx.model.snapshot.events import workloads_lacking_pods
 from kschedx.model.snapshot.kinds import BY_NAME, POD_OWNERS, kind_of
 from kschedx.model.snapshot.snapshot import Snapshot
-
-if TYPE_CHECKING:
-    from kschedx.changes.verdicts.assessment import Assessment
-    from kschedx.findings.findings import Finding
-    from kschedx.output.reports.simulation import SimulationReport
-    from kschedx.output.reports.upgrade import RolloutList
+lazy from kschedx.changes.verdicts.assessment import Assessment
+lazy from kschedx.changes.verdicts.risk import Verdict
+lazy from kschedx.findings.findings import Finding
+lazy from kschedx.output.reports.simulation import SimulationReport
+lazy from kschedx.output.reports.upgrade import RolloutList
 
 _WAITING_KINDS: Final = frozenset(
     (*(kind.kind_name for kind in POD_OWNERS), KUEUE_WORKLOAD.name, POD_GROUP.name)
@@ -38,8 +37,6 @@ def _require_reads_for_change(snapshot: Snapshot, assessment: Assessment) -> Non
     An unread kind that could show a risk is a doubt, so an OK stands. So does a verdict that stops
     the change without any doubt.
     """
-    from kschedx.changes.verdicts.risk import Verdict
-
     if assessment.doubts:
         require_reads_for_any_question(snapshot)
     elif assessment.verdict is Verdict.CAUTION:
@@ -53,8 +50,6 @@ def require_reads_for_report(snapshot: Snapshot, report: SimulationReport | Roll
     """Raise KschedxError if a failed list may hide a risk that a simulation has not found."""
     if not snapshot.coverage.failures:
         return
-    from kschedx.output.reports.upgrade import RolloutList
-
     if isinstance(report, RolloutList) and not report.together:
         require_reads_of_workloads(snapshot)
     _require_reads_for_change(snapshot, report.assessment)
@@ -67,8 +62,6 @@ def require_reads_for_findings(snapshot: Snapshot, findings: Sequence[Finding]) 
     """
     if not snapshot.coverage.failures:
         return
-    from kschedx.changes.verdicts.assessment import Assessment
-
     _require_reads_for_change(snapshot, Assessment.combine([each.assessment for each in findings]))
 
 

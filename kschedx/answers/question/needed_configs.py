@@ -9,10 +9,7 @@ object is gone. An answer that lists many changes asks once for all of them, bef
 `kschedx snapshot`, whose file then has the replies.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterable, Iterator
-from typing import TYPE_CHECKING
 
 from kschedx.answers.question.setup import Setup
 from kschedx.base.record import Record, replace
@@ -48,9 +45,7 @@ from kschedx.model.snapshot.coverage import ABSENT
 from kschedx.model.snapshot.kinds import APPLIED_WORKLOADS, POD_OWNERS
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.apiserver.write import Write
-
-if TYPE_CHECKING:
-    from kschedx.changes.deploy.manifests.simulated import SimulatedApply
+lazy from kschedx.changes.deploy.manifests.simulated import SimulatedApply
 
 Template = tuple[Object, Object | None]
 """The object that has the references of new pods, and its workload before the change, if any."""

@@ -5,10 +5,7 @@ that further kinds are needed, as when a written policy turns out to differ from
 the caller works the change out again, until nothing more is read.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
-from typing import TYPE_CHECKING
 
 from kschedx.answers.question.failed_reads import require_reads_of_kinds
 from kschedx.answers.question.needed_configs import with_addresses_in
@@ -22,9 +19,12 @@ from kschedx.changes.detection.result import AssessmentOptions, ChangeResult
 from kschedx.model.snapshot.kinds import LISTED_LINK_ENDS
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.model.snapshot.wanted_kind import WantedKind
-
-if TYPE_CHECKING:
-    from kschedx.changes.detection.links.resolver import NeededKind
+lazy from kschedx.changes.detection.links.needs import (
+    config_maps_to_read,
+    kinds_that_may_hide_a_risk,
+    kinds_to_list,
+)
+lazy from kschedx.changes.detection.links.resolver import NeededKind
 
 
 def with_link_ends_for(
@@ -36,13 +36,6 @@ def with_link_ends_for(
     """
     if setup.read_link_ends is None or not any(map(may_touch_links, results)):
         return snapshot
-    # Imported here, because most changes touch no link.
-    from kschedx.changes.detection.links.needs import (
-        config_maps_to_read,
-        kinds_that_may_hide_a_risk,
-        kinds_to_list,
-    )
-
     needs = [need for result in results for need in kinds_to_list(result)]
     config_maps = {name for result in results for name in config_maps_to_read(result)}
     with_addresses = with_addresses_in(config_maps, snapshot, setup)

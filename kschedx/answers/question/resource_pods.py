@@ -28,6 +28,7 @@ from kschedx.model.cluster.workloads.ownership import Owner, controller_chain
 from kschedx.model.cluster.workloads.pod_counts import state_of_pods, workload_state
 from kschedx.model.snapshot.kinds import OPERATOR_KINDS, WORKLOADS, find_kind, kind_of
 from kschedx.model.snapshot.snapshot import Snapshot
+lazy from kschedx.changes.deploy.operated.pod_sets import custom_resources_in, pod_sets_of, whole_of
 
 _PodsByResource = Mapping[tuple[str, OperatorResource], Sequence[Pod]]
 """The pods of each custom resource, by the resource's namespace and identity."""
@@ -97,12 +98,6 @@ class ResourcePods(Record):
 
     def _count_missing_pods(self, snapshot: Snapshot, active_pods: Sequence[Pod]) -> int:
         """Return how many more pods the resource asks for than it has; 0 for an unknown kind."""
-        from kschedx.changes.deploy.operated.pod_sets import (
-            custom_resources_in,
-            pod_sets_of,
-            whole_of,
-        )
-
         owner = self.owner
         kind = kind_of(f"{owner.group}/", owner.kind)
         if (

@@ -8,8 +8,6 @@ snapshot. The resulting `Setup` is passed to every function that computes an ans
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from types import MappingProxyType
-from typing import TYPE_CHECKING
 
 from kschedx.base.record import Record, field, replace
 from kschedx.model.api.node import Node
@@ -34,12 +32,13 @@ from kschedx.replay.schedulers.kube.configuration import KubeBasedName
 from kschedx.replay.simulate.effect import Effect
 from kschedx.rows.effects import loss_clause
 from kschedx.rows.row import Label, Row
-
-if TYPE_CHECKING:  # These modules are loaded only by the few commands that need them.
-    from kschedx.input.live.config_objects import ConfigFinder
-    from kschedx.input.live.link_ends import LinkEndReader
-    from kschedx.input.live.metrics import MetricsReader
-    from kschedx.replay.simulate.control_plane import ControlPlane
+lazy from kschedx.diagnosis.broken_actors import BrokenActors
+lazy from kschedx.diagnosis.reported.agreement import parse_fit_error
+lazy from kschedx.input.live.config_objects import ConfigFinder
+lazy from kschedx.input.live.link_ends import LinkEndReader
+lazy from kschedx.input.live.metrics import MetricsReader
+lazy from kschedx.replay.simulate.control_plane import ControlPlane
+lazy from kschedx.replay.simulate.refusals import Refusals
 
 
 class Setup(Record):
@@ -166,14 +165,9 @@ def control_plane(
     server: Release,
     snapshot: Snapshot,
     autoscaling: Autoscaling | None,
-    others: Mapping[str, Scheduler] = MappingProxyType({}),
+    others: Mapping[str, Scheduler] = frozendict(),
 ) -> ControlPlane:
     """Create the simulated control plane that runs the schedulers and controllers over time."""
-    # The imports are local, because few commands need the simulation.
-    from kschedx.diagnosis.broken_actors import BrokenActors
-    from kschedx.replay.simulate.control_plane import ControlPlane
-    from kschedx.replay.simulate.refusals import Refusals
-
     refusals = Refusals(snapshot, server)
     plane = ControlPlane(
         scheduler,
@@ -233,7 +227,5 @@ def _was_tried(pod: Pod) -> bool:
 
 def _writes_as_kube_scheduler(pods: Sequence[Pod]) -> bool:
     """Return whether a pod has a message in kube-scheduler's form, "0/3 nodes are available"."""
-    from kschedx.diagnosis.reported.agreement import parse_fit_error
-
     conditions = filter(None, (pod.condition("PodScheduled") for pod in pods))
     return any(parse_fit_error(condition.message) for condition in conditions)

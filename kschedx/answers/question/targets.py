@@ -43,6 +43,7 @@ from kschedx.model.snapshot.kinds import (
     parse_kind,
 )
 from kschedx.model.snapshot.snapshot import Snapshot, key_of
+lazy from kschedx.model.cluster.scheduling.pod_groups import pods_of_gang
 
 _FETCH_COMMAND: Final = "kubectl get pods,nodes -A -o json > FILE"
 
@@ -246,8 +247,6 @@ def _find_first_waiting_pod(snapshot: Snapshot, workload: Object, target: str) -
     if isinstance(workload, Workload):
         pods = list(pods_of(snapshot, workload))
     else:
-        from kschedx.model.cluster.scheduling.pod_groups import pods_of_gang
-
         pods = pods_of_gang(workload, snapshot)
     pods.sort(key=lambda pod: (bool(pod.spec.node_name), pod.key))
     waiting = [pod for pod in pods if pod.pending and not pod.spec.node_name]

@@ -6,8 +6,6 @@ report describes the worst of these runs, and the fixes that get a stuck rollout
 scheduler and its caches.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from functools import cached_property
 from typing import Self
@@ -71,6 +69,7 @@ from kschedx.replay.simulate.control_plane import ControlPlane
 from kschedx.replay.simulate.rollout import Rollout
 from kschedx.replay.simulate.unready_pods import Recovery
 from kschedx.rows.row import Label, Row, in_label_order
+lazy from kschedx.advice.remedies.rollout_steps import steps_to_continue_rollout
 
 NO_NEW_PODS = "nothing else is deployed or scaled up during the rollout"
 """The assumption that the report states if no competing new pods were simulated."""
@@ -336,9 +335,6 @@ class RolloutReporter(Record, dict=True):
 
 def _runs_with_fixes(analysis: RolloutAnalysis, fixes: ChangeFixes) -> tuple[RolloutRun, ...]:
     """Return the course of the rollout with each fix, or a placeholder if it is not known."""
-    # Imported late, because an answer without fixes does not need it.
-    from kschedx.advice.remedies.rollout_steps import steps_to_continue_rollout
-
     runs = dict(fixes.runs_by_edits)
     # The rollout's own simulation has taken these steps, such as deleting the old pods by hand.
     for step in steps_to_continue_rollout(analysis):

@@ -6,8 +6,6 @@ same time. `outcome.is_problem` is true for a rollout that gets stuck or may get
 one labelled line of the answer.
 """
 
-from __future__ import annotations
-
 import itertools
 from collections.abc import Iterable, Iterator, Sequence
 
@@ -139,7 +137,7 @@ def simulate_all(
             ):
                 name = ObjectName.of(workload)
                 summary = RolloutSummary(name, ChangeOutcome.COMPLETES, proved=True)
-                basis = CONTROLLERS[type(workload)].value.model_basis
+                basis = CONTROLLERS[type(workload)]().model_basis
                 summaries.append(replace(summary, controller_basis=basis))
             else:
                 changed = default_change(workload, snapshot)

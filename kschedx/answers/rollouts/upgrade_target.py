@@ -57,6 +57,7 @@ from kschedx.output.reports.upgrade import CANNOT_SIMULATE, RolloutList, Rollout
 from kschedx.replay.apiserver.objects.version import Version
 from kschedx.replay.apiserver.write import Stored, Write
 from kschedx.replay.simulate.named_pods import MAX_SET_SIZE, derive_operator_workloads
+lazy from kschedx.answers.any_change.written_objects import writes_of_manifests
 
 
 def find_workload(snapshot: Snapshot, target: str, namespace: str | None) -> Rollable:
@@ -454,8 +455,6 @@ def writes_of_change(
     change: RequestedChange,
 ) -> Sequence[Write]:
     """Return the writes to the API server that the change consists of, without a simulation."""
-    from kschedx.answers.any_change.written_objects import writes_of_manifests
-
     if change.manifest_change is not None:
         return writes_of_manifests(snapshot, change.manifest_change, setup)
     name, namespace = workload

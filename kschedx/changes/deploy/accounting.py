@@ -41,7 +41,7 @@ from kschedx.replay.apiserver.validation.immutable_fields import fixed_fields_am
 from kschedx.replay.apiserver.validation.refusals import as_invalid
 from kschedx.replay.apiserver.write import Stored, Validation, Write, schema_in
 
-_DEFAULT_TREATMENT_BY_ROLE: Final = {
+_DEFAULT_TREATMENT_BY_ROLE: Final = frozendict() | {
     KindRole.SIMULATED: Treatment.SIMULATED,
     KindRole.MAY_CHANGE_PODS: Treatment.UNKNOWN,
 }

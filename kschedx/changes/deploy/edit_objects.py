@@ -30,8 +30,9 @@ from kschedx.replay.apiserver.objects.documents import untyped_object_for
 from kschedx.replay.apiserver.objects.named import RequestedObject
 from kschedx.replay.apiserver.objects.version import Version
 from kschedx.replay.apiserver.write import Stored, Write
+lazy from kschedx.changes.deploy.link_ends import document_of_link_end, typed_link_end
 
-_CONTENT_TYPES: Final = {
+_CONTENT_TYPES: Final = frozendict() | {
     "json": "application/json-patch+json",
     "merge": "application/merge-patch+json",
     "strategic": "application/strategic-merge-patch+json",
@@ -181,8 +182,6 @@ class EditObjects(ChangingCommand, kw_only=True):
             server.edited.add(ObjectName(*address))
             request.written_configs[address] = contents_after_patch(self.patch, before)
         for item in self._find_link_ends(named, server):
-            from kschedx.changes.deploy.link_ends import document_of_link_end, typed_link_end
-
             name = ObjectName.of(item)
             document = self.edit(document_of_link_end(item, server), item, server)
             request.link_ends[name] = typed_link_end(name, server.corrected(name, document))

@@ -52,7 +52,7 @@ class KindRole(Enum):
     """No pod needs the object in order to start. A write is assumed to work."""
 
 
-_ROLE_BY_KIND: Final = {
+_ROLE_BY_KIND: Final = frozendict() | {
     "ConfigMap": KindRole.REFERRED_TO,
     "Secret": KindRole.REFERRED_TO,
     "CustomResourceDefinition": KindRole.DEFINES_KIND,
@@ -63,7 +63,7 @@ _ROLE_BY_KIND: Final = {
     "Event": KindRole.OTHER,
 }
 """The kinds whose role is not that of their API group."""
-_ROLE_BY_GROUP: Final = {
+_ROLE_BY_GROUP: Final = frozendict() | {
     "": KindRole.SIMULATED,
     "autoscaling": KindRole.SIMULATED,
     "batch": KindRole.SIMULATED,
@@ -80,7 +80,7 @@ _ROLE_BY_GROUP: Final = {
     "networking.k8s.io": KindRole.OTHER,
 }
 """The role of the kinds in each API group. Any other group has the role `MAY_CHANGE_PODS`."""
-_ROLE_BY_PURPOSE: Final[Mapping[ResourcePurpose | None, KindRole]] = {
+_ROLE_BY_PURPOSE: Final[Mapping[ResourcePurpose | None, KindRole]] = frozendict() | {
     ResourcePurpose.ROUTE: KindRole.ROUTES,
     ResourcePurpose.MAKES_SECRET: KindRole.OTHER,
     ResourcePurpose.RUNS_NO_PODS: KindRole.OTHER,

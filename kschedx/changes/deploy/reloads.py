@@ -22,6 +22,8 @@ from kschedx.model.snapshot.kinds import ROLLED_OUT
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.apiserver.objects.documents import metadata_of
 from kschedx.replay.apiserver.write import Stored, Write
+lazy from kschedx.model.cel.errors import NotEvaluatedError
+lazy from kschedx.model.cel.regex import PatternError, find
 
 
 def changes_data(write: Write) -> bool | None:
@@ -68,9 +70,6 @@ def _asks_for_restart(
 
 def _matches(pattern: str, name: str) -> bool:
     """Return whether a regular expression in Go's syntax matches a name, or may do so."""
-    from kschedx.model.cel.errors import NotEvaluatedError
-    from kschedx.model.cel.regex import PatternError, find
-
     try:
         return find(pattern, name) is not None
     except PatternError:

@@ -30,7 +30,7 @@ from kschedx.replay.apiserver.errors import Objection, RefusedError
 from kschedx.replay.apiserver.objects.named import OtherKind, RequestedObject, kind_of_manifest
 from kschedx.replay.apiserver.server import Server
 
-_SHORT_NAMES: Final = {
+_SHORT_NAMES: Final = frozendict() | {
     "crd": "CustomResourceDefinition",
     "csr": "CertificateSigningRequest",
     "ep": "Endpoints",
@@ -41,7 +41,7 @@ _SHORT_NAMES: Final = {
 _SELECTABLE_FIELDS: Final = ("metadata.name", "metadata.namespace", "spec.nodeName", "status.phase")
 """The paths that kschedx supports in --field-selector."""
 _RESOURCE_NAME: Final = lazy_compile(r"[A-Za-z][-A-Za-z0-9.]{0,252}")
-_CATEGORIES: Final = {"all": "po rc svc ds deploy rs sts hpa cj jobs"}
+_CATEGORIES: Final = frozendict() | {"all": "po rc svc ds deploy rs sts hpa cj jobs"}
 """The words that stand for several kinds, in the order in which kubectl goes through them."""
 
 

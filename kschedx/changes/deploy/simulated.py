@@ -6,8 +6,6 @@ code for rollouts and drains can explain each of the two, `RolloutInScript` and 
 like an ordinary `Rollout` and `Maintenance`, but run the whole script whenever they are simulated.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from functools import cached_property, partial
 from operator import attrgetter

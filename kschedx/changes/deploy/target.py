@@ -9,7 +9,7 @@ whether only its images change, and what would keep its pods from starting.
 from __future__ import annotations
 
 from collections.abc import Iterable
-from typing import TYPE_CHECKING, Final, Literal, Self
+from typing import Final, Literal, Self
 
 from kschedx.base.record import Record, replace
 from kschedx.input.redact.pseudonyms import split_image
@@ -34,12 +34,10 @@ from kschedx.model.snapshot.coverage import Found
 from kschedx.model.snapshot.kinds import WORKLOADS
 from kschedx.model.snapshot.snapshot import Snapshot, Source, key_of
 from kschedx.replay.simulate.live_pod import LivePod
-
-if TYPE_CHECKING:
-    from kschedx.changes.deploy.manifests.scaling import Scaling
-    from kschedx.model.api.validation import InvalidField
-    from kschedx.replay.simulate.world import World
-
+lazy from kschedx.changes.deploy.manifests.scaling import Scaling
+lazy from kschedx.model.api.validation import InvalidField
+lazy from kschedx.replay.simulate.controllers.kinds import why_not_simulated
+lazy from kschedx.replay.simulate.world import World
 
 WorkloadDifference = Literal["new", "scaled", "changed", "same"]
 
@@ -166,9 +164,6 @@ class Target(Record):
     @property
     def why_not_simulated(self) -> str:
         """The reason why the target's pods cannot be simulated; empty if they can."""
-        # Imported here for a fast start: `kschedx why` needs this module, but rarely the simulator.
-        from kschedx.replay.simulate.controllers.kinds import why_not_simulated
-
         if self.unread_controller:
             return describe_unread_kind(self.unread_controller.kind)
         return "" if self.workload is None else why_not_simulated(self.workload)

@@ -46,7 +46,7 @@ _SECURITY_FIELDS: Final = (
 )
 _REPLICA_FIELDS: Final = "minReadySeconds replicas selector template"
 
-FIELDS: Final[Mapping[str, Mapping[str, Treatment]]] = {
+FIELDS: Final[Mapping[str, Mapping[str, Treatment]]] = frozendict() | {
     "meta.v1.ObjectMeta": _treatments(
         simulated="generateName labels name namespace",
         inert="annotations creationTimestamp deletionGracePeriodSeconds deletionTimestamp "

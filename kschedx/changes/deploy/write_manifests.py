@@ -43,6 +43,7 @@ from kschedx.replay.apiserver.objects.named import OtherKind, RequestedObject
 from kschedx.replay.apiserver.objects.partial_copies import is_partial_copy
 from kschedx.replay.apiserver.objects.version import NO_VERSION, Version
 from kschedx.replay.apiserver.write import Stored, Write
+lazy from kschedx.changes.deploy.link_ends import typed_link_end
 
 _DEFAULT_NODE_PORTS: Final = range(30000, 32768)
 """The default of the API server's --service-node-port-range."""
@@ -196,8 +197,6 @@ class WriteManifests(ChangingCommand, kw_only=True):
 def note_link_end(write: Write, request: Request) -> None:
     """Note the typed form of a written object, if its kind is one of `LINK_ENDS`."""
     if write.name.kind in LINK_END_BY_NAME:
-        from kschedx.changes.deploy.link_ends import typed_link_end
-
         request.link_ends[write.name] = typed_link_end(write.name, write.after.document)
 
 

@@ -63,6 +63,7 @@ from kschedx.replay.simulate.resting_controllers import workloads_with_uncreated
 from kschedx.replay.simulate.simulation import Simulation
 from kschedx.replay.simulate.stopped_actors import stop_without_majority
 from kschedx.replay.simulate.world import World
+lazy from kschedx.changes.deploy.link_ends import with_link_ends
 
 _KARPENTER_FINALIZER: Final = "karpenter.sh/termination"
 """The finalizer with which Karpenter keeps a deleted node until it has drained it."""
@@ -150,8 +151,6 @@ class SimulationWriter(Record):
                 if kind and not deleted.name and deleted.is_kind(kind.api_version, kind.kind):
                     self._write_workload(item, Deleted(Version(item)))
         if self.request.link_ends:
-            from kschedx.changes.deploy.link_ends import with_link_ends
-
             world.cache.set_snapshot(with_link_ends(world.snapshot, self.request.link_ends))
         for write in filter(changes_data, self.request.untracked_writes):
             self._restart_as_reloader(write)

@@ -12,6 +12,7 @@ from kschedx.changes.detection.runs import as_script_run
 from kschedx.changes.verdicts.risk import Risk
 from kschedx.replay.simulate.refusals import DeniedPods
 from kschedx.replay.simulate.scenario import Scenario
+lazy from kschedx.changes.detection.deferred import with_deferred_objects
 
 
 def assess(scenario: Scenario, options: AssessmentOptions | None = None) -> ChangeResult:
@@ -29,9 +30,6 @@ def assess(scenario: Scenario, options: AssessmentOptions | None = None) -> Chan
     script = as_script_run(result.worst_run)
     if script is None or not script.deferred_writes:
         return result
-    # Imported here, because most changes do not need this module.
-    from kschedx.changes.detection.deferred import with_deferred_objects
-
     return with_deferred_objects(result, script)
 
 

@@ -30,6 +30,7 @@ from kschedx.model.snapshot.snapshot import Snapshot, key_of
 from kschedx.replay.apiserver.evidence import Evidence, evidence_for
 from kschedx.replay.apiserver.merging.differences import FieldChange
 from kschedx.replay.apiserver.write import Refused, Stored, Write
+lazy from kschedx.changes.detection.links.service_ports import describe_lost_traffic
 
 _ABOVE_POD_FIELDS: Final = frozenset(
     {"spec", "template", "jobTemplate", "containers", "initContainers", "resources"}
@@ -212,8 +213,6 @@ def _describe_failed_rollout(
         return STAYS_DOWN
     traffic = ""
     if services is not None:
-        from kschedx.changes.detection.links.service_ports import describe_lost_traffic
-
         traffic = describe_lost_traffic(pods_of(before, old), before, services)
     if not traffic and (late := _describe_late_failure(old, new, fields)):
         return late

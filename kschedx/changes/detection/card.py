@@ -23,6 +23,9 @@ from kschedx.model.cluster.workloads.ownership import Owner, pods_by_owner
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.rows.effects import dip_clause
 from kschedx.rows.row import Label, Row, fit_rows_to_card
+lazy from kschedx.changes.detection.dry_runs import dry_run_notes
+lazy from kschedx.changes.detection.leftovers import leftover_notes
+lazy from kschedx.changes.detection.links.service_ports import describe_lost_traffic
 
 
 def main_summary(result: ChangeResult) -> Summary | None:
@@ -102,12 +105,8 @@ def _notes(result: ChangeResult) -> Iterator[str]:
     # All commands of a script share one `simulated_script`.
     deletes = bool(commands and commands[0].simulated_script.deletes)
     if result.before.dry_run_answers is not None or result.before.server_review:
-        from kschedx.changes.detection.dry_runs import dry_run_notes
-
         yield from dry_run_notes(result.writes, result.before, deletes=deletes)
     if deletes:
-        from kschedx.changes.detection.leftovers import leftover_notes
-
         yield from namespace_notes(result)
         yield from leftover_notes(result)
     yield from result.notes
@@ -140,8 +139,6 @@ def _describe_serving_pods(summary: Summary, result: ChangeResult, before: Snaps
     after = result.world.snapshot
     if not (summary.serving_pods_text and before.changed_keys(Service, after)):
         return summary.serving_pods_text
-    from kschedx.changes.detection.links.service_ports import describe_lost_traffic
-
     owner = next(part for part, other in result.summaries.items() if other is summary)
     pods = pods_by_owner(before).get(owner, ()) if isinstance(owner, Owner) else ()
     lost = describe_lost_traffic(pods, before, after.all(Service))

@@ -6,7 +6,6 @@ The users of an object come from the same search as the risks. The list itself a
 from collections import Counter
 from collections.abc import Collection, Iterator, Sequence
 from itertools import chain
-from typing import TYPE_CHECKING
 
 from kschedx.base.record import replace
 from kschedx.base.words import format_count, inflect, join_all, plural_of_kind
@@ -18,10 +17,9 @@ from kschedx.changes.verdicts.change_list import ChangeAction, ObjectChange
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.snapshot.admission.requirements import CONFIG_KINDS, DATA_FIELDS
 from kschedx.replay.apiserver.merging.differences import FieldChange
-
-if TYPE_CHECKING:
-    from kschedx.changes.detection.users.objects import Identity
-    from kschedx.changes.detection.users.search import Use, UserSearch
+lazy from kschedx.changes.detection.users.objects import Identity
+lazy from kschedx.changes.detection.users.results import Losses
+lazy from kschedx.changes.detection.users.search import Use, UserSearch
 
 
 def changed_objects(result: ChangeResult) -> tuple[ObjectChange, ...]:
@@ -56,8 +54,6 @@ def _entry_for(
     if not (change.may_be_named and (shows_users or named.kind.is_custom)):
         yield entry
         return
-    from kschedx.changes.detection.users.results import Losses  # a workload has no users
-
     losses = result.derived(Losses)
     search = losses.search
     target = search.objects.identity_in(change)

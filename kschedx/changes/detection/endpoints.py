@@ -36,6 +36,7 @@ from kschedx.model.cluster.workloads.ownership import (
 )
 from kschedx.model.snapshot.snapshot import key_of
 from kschedx.replay.simulate.live_pod import LivePod
+lazy from kschedx.model.ecosystem.operator_pods import POD_RULES
 
 _FIRST_MINOR_WITH_SIDECAR_PORTS: Final = 33
 """Since Kubernetes 1.33, a targetPort can also name a port of a sidecar container."""
@@ -300,8 +301,6 @@ class Endpoints(Record, dict=True):
 
         The operator of Prometheus, for example, adds a port named web that no manifest states.
         """
-        from kschedx.model.ecosystem.operator_pods import POD_RULES  # a large table
-
         kind = workload.kind.partition(".")[0]
         has_rules = any(
             name == kind and rules.main_container_name for (_, name), rules in POD_RULES.items()

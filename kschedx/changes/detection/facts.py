@@ -8,7 +8,7 @@ that blocks every drain. The code in `advice/` chooses a fix by the class of the
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import TYPE_CHECKING, Literal, cast
+from typing import Literal, cast
 
 from kschedx.changes.verdicts.origin import RiskFacts
 from kschedx.changes.verdicts.risk import Risk
@@ -23,13 +23,11 @@ from kschedx.model.ecosystem.deploy_tools import DeployTool
 from kschedx.replay.simulate.live_pod import LivePod
 from kschedx.replay.simulate.rollout import Rollout
 from kschedx.replay.simulate.scenario import Simulated
-
-if TYPE_CHECKING:
-    from kschedx.changes.deploy.manifests.simulated import SimulatedApply
-    from kschedx.changes.deploy.target import Target
-    from kschedx.changes.detection.new_pods.diagnosed_pod import DiagnosedPod
-    from kschedx.diagnosis.kueue.diagnosis import AdmissionDiagnosis
-    from kschedx.diagnosis.kueue.evidence import AdmissionEvidence
+lazy from kschedx.changes.deploy.manifests.simulated import SimulatedApply
+lazy from kschedx.changes.deploy.target import Target
+lazy from kschedx.changes.detection.new_pods.diagnosed_pod import DiagnosedPod
+lazy from kschedx.diagnosis.kueue.diagnosis import AdmissionDiagnosis
+lazy from kschedx.diagnosis.kueue.evidence import AdmissionEvidence
 
 ClaimSharers = Literal["surge", "replicas", "workloads"]
 """Who shares a claim: the old and the new pod of a rollout, replicas, or two workloads."""

@@ -5,8 +5,6 @@ When the drain or failure of each node is simulated, the answer groups the workl
 that is briefly down is set apart from a workload that stays down.
 """
 
-from __future__ import annotations
-
 from kschedx.changes.scenarios.missing_pods import has_unknown_roles
 from kschedx.changes.verdicts.fragility import Fragility
 from kschedx.changes.verdicts.risk import Risk, RiskCode

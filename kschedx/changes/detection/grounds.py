@@ -4,10 +4,8 @@ With --base-ref, an error that the base has too does not fail the change. So gro
 name and amount that makes an error another one, and nothing else that a change commonly touches.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterable
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from kschedx.changes.detection import suspects
 from kschedx.changes.verdicts.origin import Grounds, SuspectField
@@ -20,9 +18,7 @@ from kschedx.model.cluster.admission.pod_creation import (
 from kschedx.model.cluster.admission.quotas import QuotaRefusal
 from kschedx.model.cluster.startup.start_obstacles import StartObstacle
 from kschedx.replay.engine.causes.room import InsufficientResource
-
-if TYPE_CHECKING:
-    from kschedx.diagnosis.evidence import Evidence
+lazy from kschedx.diagnosis.evidence import Evidence
 
 _PLACEMENT: Final = (
     suspects.in_pod("nodeName"),

@@ -34,6 +34,7 @@ from kschedx.replay.apiserver.write import Refused
 from kschedx.replay.simulate.change import Change
 from kschedx.replay.simulate.effect_reader import why_workload_failed
 from kschedx.replay.simulate.scenario import PlainChange
+lazy from kschedx.changes.detection.new_pods.stages import stage_issues
 
 
 def assess_manifests(analysis: NewPodAnalysis) -> ChangeResult:
@@ -91,8 +92,6 @@ def assess_workloads(analysis: NewPodAnalysis) -> ChangeResult:
     issues += unusual_start_risks(applied)
     # Some custom resources, such as Argo Workflows, start their pods in stages.
     if any(change.stages for change in applied.plan.resource_changes):
-        from kschedx.changes.detection.new_pods.stages import stage_issues
-
         issues += stage_issues(analysis)
     autoscaled = [
         target for target in applied.targets if target.scaling and not target.refused_fields

@@ -8,9 +8,11 @@ passes in the cluster before the change.
 A `World` is the state of the simulated cluster, and a `LivePod` is a pod in it.
 """
 
+from __future__ import annotations
+
 from collections.abc import Collection, Hashable, Iterator, Mapping, Sequence
 from functools import cached_property
-from typing import TYPE_CHECKING, Final, NamedTuple
+from typing import Final, NamedTuple
 
 from kschedx.base.record import Record, replace
 from kschedx.base.words import join_few_names
@@ -57,9 +59,7 @@ from kschedx.replay.simulate.effect_reader import active_pods_of
 from kschedx.replay.simulate.live_pod import LivePod
 from kschedx.replay.simulate.other_pods import may_run_on
 from kschedx.replay.simulate.world import World
-
-if TYPE_CHECKING:
-    from kschedx.changes.detection.audit.scope import AuditScope
+lazy from kschedx.changes.detection.audit.scope import AuditScope
 
 _NAMESPACE_WIDE_KINDS: Final = (LimitRange, Namespace, ResourceQuota, ServiceAccount)
 """The kinds whose changes may affect every new pod of their namespace."""

@@ -5,9 +5,11 @@ A CronJob has no pod for most of the day, so a lower quota or a new taint may sh
 the change, a `World`. A failure is reported only if the run would have started without the change.
 """
 
+from __future__ import annotations
+
 from collections.abc import Callable, Collection, Iterator, Sequence
 from functools import cached_property
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from kschedx.base.record import Record, replace
 from kschedx.base.work import stop_if_out_of_work
@@ -45,9 +47,7 @@ from kschedx.replay.apiserver.write import Refused, Write
 from kschedx.replay.simulate.control_plane import ControlPlane
 from kschedx.replay.simulate.world import World
 from kschedx.rows.refusals import refusal_reason, refusal_rows
-
-if TYPE_CHECKING:
-    from kschedx.changes.detection.audit.scope import AuditScope
+lazy from kschedx.changes.detection.audit.scope import AuditScope
 
 _KINDS_OF_CLUSTER: Final = (Node, CSINode, PersistentVolume, PriorityClass, RuntimeClass)
 """The kinds whose objects can stop a pod in any namespace."""

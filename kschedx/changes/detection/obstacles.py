@@ -56,7 +56,7 @@ from kschedx.rows.row import Label
 
 _MAX_WORKLOADS: Final = 20
 """For how many workloads the obstacles are listed. Each takes a few replays of the scheduler."""
-_STAGE_BY_TOPIC: Final = {
+_STAGE_BY_TOPIC: Final = frozendict() | {
     RiskTopic.POD_REFUSED: PodStage.ADMISSION,
     RiskTopic.NO_NODE: PodStage.SCHEDULING,
     RiskTopic.UNUSABLE_CLAIM: PodStage.SCHEDULING,
@@ -64,7 +64,7 @@ _STAGE_BY_TOPIC: Final = {
     RiskTopic.UNFILLED_VALUE: PodStage.START,
 }
 """The stage at which a risk with this topic stops the pods."""
-_SYMPTOMS: Final = {
+_SYMPTOMS: Final = frozendict() | {
     PodStage.ADMISSION: "would also be refused",
     PodStage.SCHEDULING: "would also get no node",
     PodStage.START: "would also not start",

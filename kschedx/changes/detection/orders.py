@@ -6,10 +6,8 @@ one order. Its "effects" say how many Ready pods each workload keeps, and become
 runs. Runs take long in a large cluster, so this module also decides how many are worth trying.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from kschedx.base.record import replace
 from kschedx.base.work import extra_work_limit_in_allowance, work_done
@@ -47,11 +45,9 @@ from kschedx.replay.simulate.ties import (
     waiting_pod_competes,
 )
 from kschedx.replay.simulate.world import World
-
-if TYPE_CHECKING:
-    from kschedx.changes.scenarios.drain.analysis import DrainAnalysis
-    from kschedx.changes.scenarios.rollout.analysis import RolloutAnalysis
-
+lazy from kschedx.changes.deploy.command_results import CommandResult, describe_script_flow
+lazy from kschedx.changes.scenarios.drain.analysis import DrainAnalysis
+lazy from kschedx.changes.scenarios.rollout.analysis import RolloutAnalysis
 
 _ORDERS_IF_LARGE: Final = 2
 """The fewest orders that can show both outcomes: the least and the most favourable one."""
@@ -209,8 +205,6 @@ def with_targets_and_commands(result: ChangeResult) -> ChangeResult:
         result = replace(result, targets=targets)
     if (script := as_script_run(result.worst_run)) is None:
         return result
-    from kschedx.changes.deploy.command_results import CommandResult, describe_script_flow
-
     return replace(
         result,
         commands=[CommandResult(script, position) for position in range(len(script.command_ends))],
@@ -274,8 +268,6 @@ def _analyse_rollouts(
     """Analyse each rollout, and return those with the worst outcome first."""
     if not (owners := list(rollouts_in(runs[0]))):
         return []
-    from kschedx.changes.scenarios.rollout.analysis import RolloutAnalysis
-
     with_arriving_pods = options.tests_arriving_pods and options.event_order != "best"
     analyses = []
     for owner in owners:
@@ -292,8 +284,6 @@ def _analyse_rollouts(
 def _analyse_drain(runs: Sequence[Simulated]) -> DrainAnalysis | None:
     if drain_in(runs[0]) is None:
         return None
-    from kschedx.changes.scenarios.drain.analysis import DrainAnalysis
-
     return DrainAnalysis.of(list(filter(None, map(drain_in, runs))))
 
 

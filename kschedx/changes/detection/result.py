@@ -13,7 +13,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from functools import cached_property
-from typing import TYPE_CHECKING, cast
+from typing import cast
 
 from kschedx.base.record import Record, field, replace
 from kschedx.changes.deploy.target import CHANGED, SAME, Target, start_obstacles
@@ -45,15 +45,14 @@ from kschedx.replay.simulate.effect_reader import why_workload_failed
 from kschedx.replay.simulate.run import Result
 from kschedx.replay.simulate.scenario import Simulated
 from kschedx.replay.simulate.world import World
-
-if TYPE_CHECKING:
-    from kschedx.changes.deploy.command_results import CommandResult
-    from kschedx.changes.deploy.operated.resource_change import ResourceChange
-    from kschedx.changes.detection.audit.scope import AuditScope
-    from kschedx.changes.detection.new_pods.kueue_jobs import KueueJobs
-    from kschedx.changes.detection.new_pods.volcano_jobs import VolcanoJobOutcome
-    from kschedx.changes.scenarios.drain.analysis import DrainAnalysis
-    from kschedx.changes.scenarios.rollout.analysis import RolloutAnalysis
+lazy from kschedx.changes.deploy.command_results import CommandResult
+lazy from kschedx.changes.deploy.operated.resource_change import ResourceChange
+lazy from kschedx.changes.detection.assumptions import assumptions_of
+lazy from kschedx.changes.detection.audit.scope import AuditScope
+lazy from kschedx.changes.detection.new_pods.kueue_jobs import KueueJobs
+lazy from kschedx.changes.detection.new_pods.volcano_jobs import VolcanoJobOutcome
+lazy from kschedx.changes.scenarios.drain.analysis import DrainAnalysis
+lazy from kschedx.changes.scenarios.rollout.analysis import RolloutAnalysis
 
 
 class AssessmentOptions(Record):
@@ -471,8 +470,6 @@ class ChangeResult(Record, dict=True):
         assessment = Assessment.of_issues(self.issues)
         if not (self.writes or rolled_out):
             return replace(assessment, assumptions=self.unread_configs)
-        from kschedx.changes.detection.assumptions import assumptions_of
-
         assumptions = assumptions_of(self.writes, rolled_out, self.before)
         return replace(
             assessment,

@@ -4,20 +4,14 @@ A "run" is one simulation of a change. It may be a single rollout, a drain, or a
 contains several rollouts and drains. With these functions, callers need not tell those apart.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
-from typing import TYPE_CHECKING
 
 from kschedx.base.deferred import DeferredClass
 from kschedx.changes.scenarios.drain.maintenance import SimulatedMaintenance
 from kschedx.model.cluster.workloads.ownership import Owner
 from kschedx.replay.simulate.rollout import SimulatedRollout
 from kschedx.replay.simulate.scenario import Simulated
-
-if TYPE_CHECKING:
-    from kschedx.changes.deploy.simulated import SimulatedScript
-
+lazy from kschedx.changes.deploy.simulated import SimulatedScript
 
 # Most commands never import this class. As long as it is not imported, no run can be a script.
 _SCRIPT: DeferredClass[SimulatedScript] = DeferredClass(

@@ -9,12 +9,10 @@ manifest really has is reported. In a path, `Where` picks the item of a list, as
 conclusion, with a code such as "nodes-full".
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Mapping
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from kschedx.changes.verdicts.origin import SuspectField
 from kschedx.model.api.pod import PodSpec
@@ -26,10 +24,9 @@ from kschedx.model.cluster.storage.claims import named_claims
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.snapshot.field_path import Where
 from kschedx.replay.engine.causes import claims, neighbours, placement, room
-
-if TYPE_CHECKING:
-    from kschedx.diagnosis.diagnoses.diagnosis import Diagnosis
-    from kschedx.diagnosis.evidence import Evidence
+lazy from kschedx.diagnosis.diagnoses.diagnosis import Diagnosis
+lazy from kschedx.diagnosis.diagnoses.nodes.taints import near_tolerations
+lazy from kschedx.diagnosis.evidence import Evidence
 
 _REQUIRED: Final = "requiredDuringSchedulingIgnoredDuringExecution"
 _NODE_AFFINITY: Final = ("affinity", "nodeAffinity", _REQUIRED, "nodeSelectorTerms")
@@ -174,7 +171,7 @@ def fields_for_refusal(refusal: CreationRefusal) -> tuple[SuspectField, ...]:
     return _FIELDS_BY_REFUSAL_CODE.get(refusal.code, ())
 
 
-_FIELDS_BY_REFUSAL_CODE: Final = {
+_FIELDS_BY_REFUSAL_CODE: Final = frozendict() | {
     "priority-class-missing": PRIORITY_CLASS,
     "runtime-class-missing": (in_pod("runtimeClassName"),),
     "service-account-missing": (in_pod("serviceAccountName"),),
@@ -207,7 +204,7 @@ def fields_for_gang(codes: Iterable[str]) -> tuple[SuspectField, ...]:
     return fields_at(*(_FIELD_BY_GANG_CODE[code] for code in codes if code in _FIELD_BY_GANG_CODE))
 
 
-_FIELD_BY_GANG_CODE: Final = {
+_FIELD_BY_GANG_CODE: Final = frozendict() | {
     **dict.fromkeys(("queue-missing", "queue-not-open", "queue-full"), "spec.queue"),
     "too-few-pods": "spec.minAvailable",
 }
@@ -242,8 +239,6 @@ def _blame_node_rules(evidence: Evidence) -> Iterator[SuspectField]:
 
 def _blame_near_tolerations(evidence: Evidence) -> Iterator[SuspectField]:
     """Yield the fields by which the pod's tolerations narrowly miss a taint."""
-    from kschedx.diagnosis.diagnoses.nodes.taints import near_tolerations
-
     for _, index, field in near_tolerations(evidence):
         key = evidence.pod.spec.tolerations[index].key
         yield in_pod("tolerations", Where(("key",), key), field)
@@ -331,80 +326,87 @@ def _always_blame(*path: str) -> Callable[[Evidence], Iterator[SuspectField]]:
     return lambda _: iter([in_pod(*path)])
 
 
-_FINDERS: Final[Mapping[Callable[[Evidence], Iterator[SuspectField]], tuple[str, ...]]] = {
-    _blame_requests: (
-        "nodes-full",
-        "pod-too-large",
-        "resource-missing",
-        "resource-used-up",
-        "room-reserved",
-        "daemon-node-full",
-        "devices-unhealthy",
-        "request-raised",
-        "autoscaler-held-back",
-        "preemption-refused",
-    ),
-    _blame_node_rules: (
-        "no-matching-node",
-        "outdated-node-rule",
-        "named-node-missing",
-        "invalid-comparison",
-    ),
-    _blame_tolerations_or_node_rules: ("selected-nodes-tainted",),
-    _blame_tolerations: ("all-tainted", "control-plane-only"),
-    _always_blame("affinity", "podAntiAffinity"): ("kept-apart", "more-replicas-than-domains"),
-    _always_blame("affinity", "podAffinity"): (
-        "no-partner",
-        "partner-pending",
-        "partner-misplaced",
-    ),
-    _blame_spread: ("spread-blocked",),
-    lambda evidence: _blame_spread(evidence, "minDomains"): ("too-few-domains",),
-    _blame_topology_keys: ("topology-label-missing",),
-    _blame_host_ports: ("host-port-in-use",),
-    _blame_claims: (
-        "claim-missing",
-        "claim-terminating",
-        "foreign-claim",
-        "claim-tied-to-node",
-        "volume-lost",
-        "volume-in-use",
-        "volume-in-zone",
-        "volume-on-node",
-        "volume-node-gone",
-        "volume-unreachable",
-        "volume-limit",
-        "volume-label-conflict",
-        "volumes-apart",
-    ),
-    lambda evidence: _blame_claims(evidence, "storageClassName"): (
-        "class-missing",
-        "no-default-class",
-        "no-matching-volume",
-        "class-topology",
-        "provisioner-absent",
-        "provisioning-failed",
-        "volume-not-created",
-        "driver-not-on-node",
-        "storage-capacity-not-published",
-    ),
-    lambda evidence: _blame_claims(evidence, "resources", "requests", "storage"): ("storage-full",),
-    _blame_devices: (
-        "device-claim-not-created",
-        "device-claim-unusable",
-        "device-claim-full",
-        "device-class-missing",
-        "device-selector-fails",
-        "devices-in-use",
-        "devices-out-of-reach",
-        "no-devices-published",
-        "unsuitable-devices",
-    ),
-    _always_blame("nodeName"): ("claim-needs-scheduler",),
-    _blame_scheduling_group: ("gang-incomplete",),
-    _always_blame("schedulingGates"): ("scheduling-gated",),
-    _always_blame("schedulerName"): ("unknown-scheduler", "other-scheduler"),
-}
+_FINDERS: Final[Mapping[Callable[[Evidence], Iterator[SuspectField]], tuple[str, ...]]] = (
+    frozendict()
+    | {
+        _blame_requests: (
+            "nodes-full",
+            "pod-too-large",
+            "resource-missing",
+            "resource-used-up",
+            "room-reserved",
+            "daemon-node-full",
+            "devices-unhealthy",
+            "request-raised",
+            "autoscaler-held-back",
+            "preemption-refused",
+        ),
+        _blame_node_rules: (
+            "no-matching-node",
+            "outdated-node-rule",
+            "named-node-missing",
+            "invalid-comparison",
+        ),
+        _blame_tolerations_or_node_rules: ("selected-nodes-tainted",),
+        _blame_tolerations: ("all-tainted", "control-plane-only"),
+        _always_blame("affinity", "podAntiAffinity"): ("kept-apart", "more-replicas-than-domains"),
+        _always_blame("affinity", "podAffinity"): (
+            "no-partner",
+            "partner-pending",
+            "partner-misplaced",
+        ),
+        _blame_spread: ("spread-blocked",),
+        lambda evidence: _blame_spread(evidence, "minDomains"): ("too-few-domains",),
+        _blame_topology_keys: ("topology-label-missing",),
+        _blame_host_ports: ("host-port-in-use",),
+        _blame_claims: (
+            "claim-missing",
+            "claim-terminating",
+            "foreign-claim",
+            "claim-tied-to-node",
+            "volume-lost",
+            "volume-in-use",
+            "volume-in-zone",
+            "volume-on-node",
+            "volume-node-gone",
+            "volume-unreachable",
+            "volume-limit",
+            "volume-label-conflict",
+            "volumes-apart",
+        ),
+        lambda evidence: _blame_claims(evidence, "storageClassName"): (
+            "class-missing",
+            "no-default-class",
+            "no-matching-volume",
+            "class-topology",
+            "provisioner-absent",
+            "provisioning-failed",
+            "volume-not-created",
+            "driver-not-on-node",
+            "storage-capacity-not-published",
+        ),
+        lambda evidence: _blame_claims(evidence, "resources", "requests", "storage"): (
+            "storage-full",
+        ),
+        _blame_devices: (
+            "device-claim-not-created",
+            "device-claim-unusable",
+            "device-claim-full",
+            "device-class-missing",
+            "device-selector-fails",
+            "devices-in-use",
+            "devices-out-of-reach",
+            "no-devices-published",
+            "unsuitable-devices",
+        ),
+        _always_blame("nodeName"): ("claim-needs-scheduler",),
+        _blame_scheduling_group: ("gang-incomplete",),
+        _always_blame("schedulingGates"): ("scheduling-gated",),
+        _always_blame("schedulerName"): ("unknown-scheduler", "other-scheduler"),
+    }
+)
 """Each function that finds the fields at fault, with the codes of the diagnoses that it serves."""
-FINDER_BY_DIAGNOSIS: Final = {code: find for find, codes in _FINDERS.items() for code in codes}
+FINDER_BY_DIAGNOSIS: Final = frozendict() | {
+    code: find for find, codes in _FINDERS.items() for code in codes
+}
 """The function that finds the fields at fault, by the code of a diagnosis."""

@@ -57,7 +57,7 @@ from kschedx.model.snapshot.snapshot import Snapshot
 
 _CONDITION_TAINTS: Final = "node.kubernetes.io/"
 """The prefix of the taints for a node's state, which admission and DaemonSets tolerate unasked."""
-_KIND_BEHIND_RULE: Final[dict[RuleKind, type[Object]]] = {
+_KIND_BEHIND_RULE: Final[frozendict[RuleKind, type[Object]]] = frozendict() | {
     RuleKind.PRIORITY_CLASS: PriorityClass,
     RuleKind.RUNTIME_CLASS: RuntimeClass,
     RuleKind.CLAIM: PersistentVolume,

@@ -5,8 +5,6 @@ pod, and with as many as its PodDisruptionBudgets ask for. An `Effect` has the n
 workload's Ready pods: before the failure, at their lowest, and in the end.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from functools import cached_property
 

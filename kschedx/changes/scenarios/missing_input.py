@@ -19,6 +19,8 @@ from kschedx.replay.simulate.new_pod_doubts import missing_facts_of
 from kschedx.replay.simulate.undecided_pods import undecided_pod
 from kschedx.replay.simulate.world import World
 from kschedx.rows.row import Label, Row
+lazy from kschedx.diagnosis.diagnoses.scheduler.undecided import resources_to_save
+lazy from kschedx.model.cluster.wording.printed_commands import save_objects_command
 
 SAVE_ALL_PODS: Final = Row(
     Label.CHECK,
@@ -37,9 +39,6 @@ def shown_kind(name: str) -> str:
 
 def how_to_save_rows(snapshot: Snapshot, *kinds: str) -> tuple[Row, ...]:
     """Return one row on how to get the objects of these kinds; none if no kind can be saved."""
-    from kschedx.diagnosis.diagnoses.scheduler.undecided import resources_to_save
-    from kschedx.model.cluster.wording.printed_commands import save_objects_command
-
     # Saving a kind that the cluster was asked for in vain would fail too.
     if snapshot.coverage.failure_of(*kinds):
         return (Row(Label.CHECK, "ask again later, since the server failed to list the objects"),)

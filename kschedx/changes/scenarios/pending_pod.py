@@ -20,6 +20,10 @@ from kschedx.replay.simulate.autoscaler import current_cluster_view, scale_up
 from kschedx.replay.simulate.live_pod import LivePod
 from kschedx.replay.simulate.world import World
 from kschedx.rows.row import Label, Row
+lazy from kschedx.diagnosis.diagnoses.capacity.lacks_room import describe_shortage
+lazy from kschedx.diagnosis.diagnoses.nodes.unavailable import CordonedNodes
+lazy from kschedx.diagnosis.diagnoses.table import diagnose
+lazy from kschedx.diagnosis.investigation import Investigation
 
 _MAX_REASON_WORDS: Final = 18
 """A longer reason about a lack of room is shortened, and moves into a row.
@@ -97,11 +101,6 @@ def pending_summary(
     `today` is the cluster before the simulation. If it is given, a row about something that has
     changed since begins with "by then". Without `lists_obstacles`, only the first one is named.
     """
-    from kschedx.diagnosis.diagnoses.capacity.lacks_room import describe_shortage
-    from kschedx.diagnosis.diagnoses.nodes.unavailable import CordonedNodes
-    from kschedx.diagnosis.diagnoses.table import diagnose
-    from kschedx.diagnosis.investigation import Investigation
-
     symptom = f"{name} stays Pending"
     if evidence.attempt.best_nodes:
         return Summary("it fits a node, but nothing makes the scheduler retry it", symptom=symptom)

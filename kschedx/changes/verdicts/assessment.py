@@ -484,7 +484,7 @@ def if_doubts_are_harmless(count: int, noun: str) -> str:
     return f"{IF_HARMLESS}, {subject} would have no risk." if count else ""
 
 
-_PREDICATES: Final = {
+_PREDICATES: Final = frozendict() | {
     Verdict.REFUSED: ("is refused", "are refused"),
     Verdict.STUCK: ("gets stuck", "get stuck"),
     Verdict.UNSAFE: ("is unsafe", "are unsafe"),

@@ -7,7 +7,7 @@ from kschedx.base.words import join_few_names
 from kschedx.replay.apiserver.evidence import Evidence, WriteEvidence
 from kschedx.rows.row import Label, Row
 
-_TESTS: Final = {
+_TESTS: Final = frozendict() | {
     Evidence.DRY_RUN: "by a dry run of the API server",
     Evidence.DEFINITION: "against the definition of the kind",
     Evidence.STORED_OBJECT: "only against the stored object",

@@ -4,8 +4,6 @@ They answer "which workloads would not survive the loss of a node?". Each worklo
 the worst class that any one drain or failure gives it.
 """
 
-from __future__ import annotations
-
 from enum import StrEnum
 
 

@@ -11,7 +11,7 @@ from typing import Final
 from kschedx.changes.verdicts.assessment import Assessment
 from kschedx.changes.verdicts.risk import ChangeOutcome, Risk, RiskCode
 
-_OUTCOME_BY_RISK_CODE: Final = {
+_OUTCOME_BY_RISK_CODE: Final = frozendict() | {
     RiskCode.REFUSED: ChangeOutcome.REFUSED,
     RiskCode.STUCK: ChangeOutcome.STUCK,
     RiskCode.HELD: ChangeOutcome.HELD,

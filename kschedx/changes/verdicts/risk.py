@@ -90,7 +90,7 @@ class RiskCode(StrEnum):
     """Something else happens that is probably not meant, such as a field that is ignored."""
 
 
-_VERDICT_BY_CODE: Final = {
+_VERDICT_BY_CODE: Final = frozendict() | {
     RiskCode.REFUSED: Verdict.REFUSED,
     RiskCode.STUCK: Verdict.STUCK,
     RiskCode.DATA_LOSS: Verdict.UNSAFE,

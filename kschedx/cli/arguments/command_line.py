@@ -7,13 +7,12 @@ repeat a secret such as the value of --token, or name a pipe that cannot be read
 import re
 from collections.abc import Iterator, Sequence
 from contextvars import ContextVar
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.words import printable
-
-if TYPE_CHECKING:
-    from kschedx.cli.arguments.options import Sources
+lazy from kschedx.cli.arguments.options import Sources
+lazy from kschedx.model.ecosystem.clients import CLUSTER_OPTIONS
 
 ARGUMENTS: Final[ContextVar[Sequence[str]]] = ContextVar("arguments", default=())
 """The arguments of the command that is running, beginning with the subcommand."""
@@ -75,8 +74,6 @@ def repeatable_arguments() -> tuple[str, ...]:
 
 def cluster_options(sources: Sources) -> list[tuple[str, str]]:
     """Return the name and the value of each of the `CLUSTER_OPTIONS` that the user has given."""
-    from kschedx.model.ecosystem.clients import CLUSTER_OPTIONS
-
     fields = sources._asdict() | sources.kubectl._asdict()
     given = {f"--{name.rstrip('_').replace('_', '-')}": value for name, value in fields.items()}
     return [
@@ -92,8 +89,6 @@ def source_options() -> tuple[str, ...]:
 
     They have no secret. The files are left out if one of them cannot be named again.
     """
-    from kschedx.model.ecosystem.clients import CLUSTER_OPTIONS
-
     files: list[str] = []
     cluster: list[str] = []
     for name, value, is_joined in _options_with_values((*_FILE_OPTIONS, *CLUSTER_OPTIONS)):

@@ -9,16 +9,23 @@ from collections.abc import Callable, Iterable, Sequence
 from contextlib import suppress
 from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
 import typer
 
 from kschedx.base.lazy_regex import lazy_compile
 from kschedx.cli.arguments.kubectl_options import KubectlOptions, overrides_of
-
-if TYPE_CHECKING:
-    from kschedx.input.live.lister import NamespacedNames
-    from kschedx.model.api.meta import Object
+lazy from kschedx.changes.deploy.kubectl.flags import STRICTLY_PARSED_VERBS
+lazy from kschedx.input.files.load import read_files
+lazy from kschedx.input.files.sources import EXAMPLE_PREFIX, example_names
+lazy from kschedx.input.live.access import ClusterAccess, ClusterOptions, context_names
+lazy from kschedx.input.live.lister import NamespacedNames, read_names
+lazy from kschedx.model.api.core import Namespace
+lazy from kschedx.model.api.meta import Object
+lazy from kschedx.model.api.node import Node
+lazy from kschedx.model.api.pod import Pod
+lazy from kschedx.model.api.scheduling import PriorityClass
+lazy from kschedx.model.snapshot.kinds import BY_TYPE, OPERATOR_KINDS, WORKLOAD_WORDS, find_kind
 
 TIMEOUT_SECONDS: Final = 2.0
 _SAFE_WORD: Final = lazy_compile(r"[A-Za-z0-9_][A-Za-z0-9@%+=:,._-]*")
@@ -27,7 +34,7 @@ _SAFE_WORD: Final = lazy_compile(r"[A-Za-z0-9_][A-Za-z0-9@%+=:,._-]*")
 It matches every valid Kubernetes name. It does not match command-line options, or text that a shell
 would evaluate.
 """
-_SCRIPTS: Final = {"bash": "kschedx.bash", "zsh": "_kschedx", "fish": "kschedx.fish"}
+_SCRIPTS: Final = frozendict() | {"bash": "kschedx.bash", "zsh": "_kschedx", "fish": "kschedx.fish"}
 
 
 def complete_target(context: typer.Context, incomplete: str) -> list[str]:
@@ -35,9 +42,6 @@ def complete_target(context: typer.Context, incomplete: str) -> list[str]:
 
     If any Pending pod matches the typed text, pods that are not Pending are left out.
     """
-    from kschedx.model.api.pod import Pod
-    from kschedx.model.snapshot.kinds import find_kind
-
     word, slash, _ = incomplete.partition("/")
     if slash and find_kind(word):
         # Fall back to NAMESPACE/POD, because a namespace can have the name of a kind.
@@ -55,15 +59,11 @@ def complete_target(context: typer.Context, incomplete: str) -> list[str]:
 
 def complete_pod(context: typer.Context, incomplete: str) -> list[str]:
     """Complete POD or NAMESPACE/POD."""
-    from kschedx.model.api.pod import Pod
-
     return _complete_namespaced_names(context, _read_object_names(context, Pod), incomplete)
 
 
 def complete_workload(context: typer.Context, incomplete: str) -> list[str]:
     """Complete a workload, written as KIND/NAME."""
-    from kschedx.model.snapshot.kinds import OPERATOR_KINDS, find_kind
-
     word, slash, name = incomplete.partition("/")
     kind = find_kind(word) if slash else None
     if kind is None:
@@ -83,15 +83,11 @@ def complete_workload(context: typer.Context, incomplete: str) -> list[str]:
 
 def _complete_workload_kinds(incomplete: str, *extra_kinds: str) -> list[str]:
     """Return the workload prefixes, such as "deploy/", that start with the typed text."""
-    from kschedx.model.snapshot.kinds import WORKLOAD_WORDS
-
     return [f"{word}/" for word in (*WORKLOAD_WORDS, *extra_kinds) if word.startswith(incomplete)]
 
 
 def _complete_operator_kinds(incomplete: str) -> list[str]:
     """Return the prefixes of operators' resources, such as "kafka/", that match the typed text."""
-    from kschedx.model.snapshot.kinds import OPERATOR_KINDS
-
     return _filter_completions(
         (f"{kind.kind.lower()}/" for kind in OPERATOR_KINDS if kind.is_read_from_cluster),
         incomplete,
@@ -100,15 +96,11 @@ def _complete_operator_kinds(incomplete: str) -> list[str]:
 
 def complete_node(context: typer.Context, incomplete: str) -> list[str]:
     """Complete the name of a node."""
-    from kschedx.model.api.node import Node
-
     return _filter_completions((name for _, name in _read_object_names(context, Node)), incomplete)
 
 
 def complete_priority_class(context: typer.Context, incomplete: str) -> list[str]:
     """Complete the name of a PriorityClass."""
-    from kschedx.model.api.scheduling import PriorityClass
-
     names = _read_object_names(context, PriorityClass)
     return _filter_completions((name for _, name in names), incomplete)
 
@@ -120,8 +112,6 @@ def complete_grouping(incomplete: str) -> list[str]:
 
 def complete_try_command(context: typer.Context, incomplete: str) -> list[str]:
     """Complete the command after `kschedx try`: "kubectl", its verb, then a node or a workload."""
-    from kschedx.changes.deploy.kubectl.flags import STRICTLY_PARSED_VERBS
-
     typed = list(context.params.get("words") or ())
     if not typed:
         return _filter_completions(["kubectl"], incomplete)
@@ -145,9 +135,6 @@ def complete_namespace(context: typer.Context, incomplete: str) -> list[str]:
 
     If the input has no Namespace objects, the namespaces of its pods are offered.
     """
-    from kschedx.model.api.core import Namespace
-    from kschedx.model.api.pod import Pod
-
     namespaces = [name for _, name in _read_object_names(context, Namespace)]
     return _filter_completions(
         namespaces or [ns for ns, _ in _read_object_names(context, Pod)], incomplete
@@ -156,16 +143,12 @@ def complete_namespace(context: typer.Context, incomplete: str) -> list[str]:
 
 def complete_context(context: typer.Context, incomplete: str) -> list[str]:
     """Complete the name of a context in the kubeconfig."""
-    from kschedx.input.live.access import ClusterOptions, context_names
-
     target = ClusterOptions(kubeconfig=context.params.get("kubeconfig"))
     return _filter_completions(with_timeout(lambda: context_names(target)), incomplete)
 
 
 def complete_file(incomplete: str) -> list[str]:
     """Complete a path or the name of a bundled example."""
-    from kschedx.input.files.sources import EXAMPLE_PREFIX, example_names
-
     examples = [f"{EXAMPLE_PREFIX}{name}" for name in example_names()]
     return _filter_completions(examples, incomplete) + _complete_paths(incomplete)
 
@@ -194,12 +177,6 @@ def _read_object_names(
     context: typer.Context, kind: type[Object], *, pending: bool = False
 ) -> NamespacedNames:
     """Return (namespace, name) for all objects of a kind. With `pending`, only for Pending pods."""
-    from kschedx.input.files.load import read_files
-    from kschedx.input.live.access import ClusterAccess, ClusterOptions
-    from kschedx.input.live.lister import read_names
-    from kschedx.model.api.pod import Pod
-    from kschedx.model.snapshot.kinds import BY_TYPE
-
     options = context.params
 
     def names_in_files() -> NamespacedNames:

@@ -14,16 +14,20 @@ from typing import Final
 from kschedx.base.errors import KschedxError, UsageError
 from kschedx.cli.arguments.command_line import is_repeatable, options_for_other_input
 from kschedx.cli.arguments.kubectl_options import normalize_arguments
+lazy from kschedx.base.similar import did_you_mean, likely_intended_name
+lazy from kschedx.input.files.load import read_files
+lazy from kschedx.model.api.node import Node
+lazy from kschedx.model.snapshot.kinds import find_kind
 
 _WHY_HINT: Final = "to see why pods are Pending, run"
-_KUBECTL_COMMANDS: Final = {
+_KUBECTL_COMMANDS: Final = frozendict() | {
     "drain": ("simulate-drain", "kschedx never drains a node, but it can simulate that"),
     "describe": ("why", _WHY_HINT),
     "explain": ("why", _WHY_HINT),
     "get": ("why", _WHY_HINT),
 }
 """For a command of kubectl: the kschedx command that takes similar arguments, and the hint."""
-_SIMULATED_CHANGES: Final = {
+_SIMULATED_CHANGES: Final = frozendict() | {
     **dict.fromkeys(("apply", "create", "diff"), "check FILE"),
     **{
         verb: f"try kubectl {verb} ..."
@@ -38,7 +42,7 @@ _SIMULATED_CHANGES: Final = {
 
 The user's arguments are not carried over into the suggestion.
 """
-_INTENDED_OPTIONS: Final = {
+_INTENDED_OPTIONS: Final = frozendict() | {
     "--cpu": ("--requests cpu=AMOUNT",),
     **dict.fromkeys(("--memory", "--mem"), ("--requests memory=AMOUNT",)),
     "--resources": ("--requests cpu=2,memory=4Gi, and --limits",),
@@ -109,8 +113,6 @@ def _to_why_arguments(words: Sequence[str]) -> list[str]:
 
     This drops --watch, -o with its value, and a leading kind such as "pods" that no name follows.
     """
-    from kschedx.model.snapshot.kinds import find_kind
-
     kept = []
     for previous, word in pairwise(("", *words)):
         is_output_option = previous in _OUTPUT_OPTIONS or word.startswith(_OUTPUT_OPTIONS)
@@ -161,8 +163,6 @@ def option_hint(message: str, arguments: Sequence[str], options: Collection[str]
 
 def _unknown_option_hint(unknown: str, options: Collection[str]) -> str:
     """Return the option that does the job of an unknown one, or that it misspells; else ""."""
-    from kschedx.base.similar import did_you_mean, likely_intended_name
-
     for example in _INTENDED_OPTIONS.get(unknown, ()):
         if example.split()[0] in options:
             return f"use {example}"
@@ -224,9 +224,6 @@ def hint_for_check_error(
 
 
 def _holds_nodes(path: str) -> bool:
-    from kschedx.input.files.load import read_files
-    from kschedx.model.api.node import Node
-
     if not is_repeatable(path):  # A pipe can be read only once.
         return False
     try:

@@ -11,15 +11,13 @@ import functools
 import re
 from collections import deque
 from collections.abc import Collection, Iterator, Sequence
-from typing import TYPE_CHECKING, Annotated, Final, NamedTuple
+from typing import Annotated, Final, NamedTuple
 
 import typer
 
 from kschedx.base.errors import UsageError
 from kschedx.base.lazy_regex import lazy_compile
-
-if TYPE_CHECKING:
-    from kschedx.input.live.kubeconfig import Overrides
+lazy from kschedx.input.live.kubeconfig import ClusterEntry, Overrides, User
 
 hidden_option = functools.partial(typer.Option, hidden=True)
 
@@ -51,8 +49,6 @@ class KubectlOptions(NamedTuple):
 
 def overrides_of(options: KubectlOptions) -> Overrides:
     """Convert kubectl's options into overrides of the kubeconfig. Raises UsageError."""
-    from kschedx.input.live.kubeconfig import ClusterEntry, Overrides, User
-
     extra: dict[str, tuple[str, ...]] = {}
     for text in options.as_user_extra or ():
         key, equals, value = text.partition("=")
@@ -129,7 +125,14 @@ _OPTIONS_WITH_NAME: Final = (
 _LOG_LEVEL: Final = lazy_compile(r"(?:-v=?|--v=)(\d+)")
 """Matches kubectl's log level, such as -v4, -v=4 or --v=4."""
 _SHORT_WITH_EQUALS: Final = lazy_compile(r"(-[nsofl])=(.*)", re.DOTALL)
-_BOOLEANS: Final = {"true": True, "t": True, "1": True, "false": False, "f": False, "0": False}
+_BOOLEANS: Final = frozendict() | {
+    "true": True,
+    "t": True,
+    "1": True,
+    "false": False,
+    "f": False,
+    "0": False,
+}
 
 
 def normalize_arguments(arguments: Sequence[str], commands: Collection[str]) -> list[str]:

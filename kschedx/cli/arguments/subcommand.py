@@ -26,7 +26,7 @@ _COMMON_OPTIONS: Final = (
     "--fix",
 )
 """The options that `-h` shows for every command that has them."""
-EVERYDAY_OPTIONS: Final = {
+EVERYDAY_OPTIONS: Final = frozendict() | {
     "why": ("--selector", "--node", "--with", "--exit-code"),
     "preempt": ("--priority-class", "--exit-code"),
     "score": ("--top",),

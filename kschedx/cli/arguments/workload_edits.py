@@ -6,16 +6,15 @@ may come first, as in `--image app=web:2` and `--requests app:cpu=2,memory=4Gi`.
 
 import functools
 import re
-from typing import TYPE_CHECKING, Annotated, Final, NamedTuple
+from typing import Annotated, Final, NamedTuple
 
 import typer
 
 from kschedx.base.errors import UsageError
 from kschedx.cli.arguments.completion import complete_priority_class
-
-if TYPE_CHECKING:
-    from kschedx.answers.rollouts.maximum import RequestedMaximum
-    from kschedx.answers.rollouts.requested_change import RequestedChange
+lazy from kschedx.answers.rollouts.maximum import RequestedMaximum
+lazy from kschedx.answers.rollouts.requested_change import RequestedChange
+lazy from kschedx.model.api.quantity import QuantityError, to_milli
 
 MAX: Final = "max"
 """The word that a user writes instead of a number to ask for the largest value that works."""
@@ -83,8 +82,6 @@ class WorkloadEdits(NamedTuple):
 
     def parse(self) -> RequestedChange:
         """Return the change that the options describe. Raises UsageError."""
-        from kschedx.answers.rollouts.requested_change import RequestedChange
-
         return RequestedChange(
             images=[_parse_image(text) for text in self.image or ()],
             requests=[_parse_amounts(text, "requests") for text in self.requests or ()],
@@ -100,8 +97,6 @@ class WorkloadEdits(NamedTuple):
         For example, "main:cpu=max,memory=4Gi" asks for the largest cpu request of the container
         "main" if its memory request is 4Gi. Raises UsageError unless exactly one value is "max".
         """
-        from kschedx.answers.rollouts.maximum import RequestedMaximum
-
         # The (container, resource) of each value that is "max".
         maximized = [("", "replicas")] if self.replicas == MAX else []
         fixed_requests = []
@@ -168,8 +163,6 @@ def _parse_amounts(text: str, noun: str) -> tuple[str, dict[str, str]]:
 
     `noun` is "requests" or "limits". Raises UsageError.
     """
-    from kschedx.model.api.quantity import QuantityError, to_milli
-
     code = "not-requests" if noun == "requests" else "not-limits"
     container, amounts = _split_container(text)
     quantities = {}

@@ -28,6 +28,9 @@ from kschedx.cli.printing.writing import what_if_of, write_report
 from kschedx.cli.sources.needs import Needs
 from kschedx.cli.sources.reading import read_cluster_and_setup
 from kschedx.cli.sources.required_input import RequiredInput
+lazy from kschedx.answers.capacity.capacity import CapacityQuestion
+lazy from kschedx.answers.capacity.capacity import capacity as build_report
+lazy from kschedx.output.render.text.capacity import render_capacity
 
 
 @with_option_groups
@@ -85,10 +88,6 @@ def capacity(
     """
     needs = Needs(RequiredInput.PODS, namespace=namespace, head_start=True)
     snapshot, setup = read_cluster_and_setup(sources, display, needs)
-    from kschedx.answers.capacity.capacity import CapacityQuestion
-    from kschedx.answers.capacity.capacity import capacity as build_report
-    from kschedx.output.render.text.capacity import render_capacity
-
     question = CapacityQuestion(
         by=by,
         selector=selector,

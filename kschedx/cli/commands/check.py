@@ -2,8 +2,7 @@
 
 This module declares the options, validates them and prints the report. `CheckRun` reads the input
 and does the work. Each reported problem is a *finding*, and a *baseline* is a file of findings that
-the user has accepted. Most imports are inside functions, so that `--help` and shell completion
-start quickly.
+the user has accepted.
 """
 
 import enum
@@ -14,7 +13,7 @@ import sys
 from collections.abc import Mapping, Sequence
 from contextlib import redirect_stdout
 from pathlib import Path
-from typing import TYPE_CHECKING, Annotated, Final
+from typing import Annotated, Final
 
 import typer
 
@@ -44,15 +43,29 @@ from kschedx.cli.printing.simulation_output import write_exit_code_remarks
 from kschedx.cli.printing.writing import what_if_of, write_report
 from kschedx.cli.sources.live_cluster import add_cluster_options
 from kschedx.cli.sources.reading import refuse_stdin_twice
-
-if TYPE_CHECKING:
-    from kschedx.answers.manifests.check_result import CheckResult
-    from kschedx.findings.findings import Finding
-    from kschedx.findings.own_settings import SettingChange
-    from kschedx.findings.settings import CheckSettings
-    from kschedx.input.repository.repository import Base
-    from kschedx.output.reports.assumed_cluster import AssumedCluster
-    from kschedx.output.reports.check import CheckReport
+lazy from kschedx.answers.manifests.check_result import CheckResult, check_report
+lazy from kschedx.base.record import replace
+lazy from kschedx.cli.commands.check_run import CheckRun
+lazy from kschedx.cli.commands.check_settings import (
+    SettingsSource,
+    read_baseline,
+    without_own_leniency,
+)
+lazy from kschedx.findings import baseline
+lazy from kschedx.findings.findings import Finding
+lazy from kschedx.findings.own_settings import SettingChange
+lazy from kschedx.findings.settings import CheckSettings
+lazy from kschedx.input.files.save import require_replaceable, write_snapshot_file
+lazy from kschedx.input.files.sources import path_in_repository
+lazy from kschedx.input.repository.repository import Base
+lazy from kschedx.output.render.github import render_github
+lazy from kschedx.output.render.junit import render_junit
+lazy from kschedx.output.render.markdown import render_markdown
+lazy from kschedx.output.render.sarif import render_sarif
+lazy from kschedx.output.render.text.check import render_check
+lazy from kschedx.output.reports.assumed_cluster import AssumedCluster
+lazy from kschedx.output.reports.check import CheckReport
+lazy from kschedx.output.reports.printable import printable_report
 
 _DEFAULT_NODE_COUNT: Final = 3
 """The default number of nodes in the cluster that --no-cluster assumes."""
@@ -316,14 +329,6 @@ def check(
     cluster_files = (*(sources.filenames or ()), *(sources.with_files or ()))
     refuse_stdin_twice([*paths, *(base or ()), *cluster_files])
     _refuse_contradictions(rendering, base, write_baseline, no_fixes=no_fixes)
-    from kschedx.answers.manifests.check_result import check_report
-    from kschedx.base.record import replace
-    from kschedx.cli.commands.check_run import CheckRun
-    from kschedx.cli.commands.check_settings import (
-        SettingsSource,
-        read_baseline,
-        without_own_leniency,
-    )
 
     def with_options(of_file: CheckSettings) -> CheckSettings:
         settings = of_file.with_options(
@@ -382,8 +387,6 @@ def check(
         ) is not None:
             sys.stdout.write(text)
         else:
-            from kschedx.output.render.text.check import render_check
-
             write_report(
                 report,
                 functools.partial(render_check, verbose=display.verbose),
@@ -430,8 +433,6 @@ def _refuse_contradictions(
 
 def _add_options_to_commands(result: CheckResult, options: Sequence[str]) -> CheckResult:
     """Append the user's options to each suggested command that renders and checks manifests."""
-    from kschedx.base.record import replace
-
     if not options:
         return result
     findings = []
@@ -446,14 +447,10 @@ def _add_options_to_commands(result: CheckResult, options: Sequence[str]) -> Che
 def _open_base(paths: Sequence[str], ref: str | None) -> Base | None:
     if ref is None:
         return None
-    from kschedx.input.repository.repository import Base
-
     return Base.around(paths, ref)
 
 
 def _add_notes_on_settings(result: CheckResult, changes: Sequence[SettingChange]) -> CheckResult:
-    from kschedx.base.record import replace
-
     notes = result.notes
     for change in changes:
         notes = notes.with_limit(change.note)
@@ -462,9 +459,6 @@ def _add_notes_on_settings(result: CheckResult, changes: Sequence[SettingChange]
 
 def _write_baseline(findings: Sequence[Finding], path: str) -> None:
     """Save the findings to the baseline file, as accepted."""
-    from kschedx.findings import baseline
-    from kschedx.input.files.save import require_replaceable, write_snapshot_file
-
     require_replaceable(Path(path), "baseline")
     accepted = json.dumps(baseline.to_document(findings), indent=2) + "\n"
     write_snapshot_file([accepted.encode()], Path(path))
@@ -475,8 +469,6 @@ def _write_baseline(findings: Sequence[Finding], path: str) -> None:
 
 def _with_repository_paths(report: CheckReport) -> CheckReport:
     """Make the findings' paths relative to the root of their git repository, as GitHub expects."""
-    from kschedx.base.record import replace
-    from kschedx.input.files.sources import path_in_repository
 
     def with_repository_path(finding: Finding) -> Finding:
         place = finding.reported_position
@@ -499,27 +491,17 @@ def _render_for_ci(
     setting_changes: Sequence[SettingChange],
 ) -> str | None:
     """Render the report for a CI server. Return None for the formats that all commands have."""
-    from kschedx.output.reports.printable import printable_report
-
     what_if = what_if and printable_report(what_if)
     match output:
         case CheckFormat.SARIF:
-            from kschedx.output.render.sarif import render_sarif
-
             return render_sarif(
                 printable_report(_with_repository_paths(report)), __version__, what_if
             )
         case CheckFormat.JUNIT:
-            from kschedx.output.render.junit import render_junit
-
             return render_junit(printable_report(report), what_if, setting_changes)
         case CheckFormat.GITHUB:
-            from kschedx.output.render.github import render_github
-
             report = printable_report(_with_repository_paths(report))
             return render_github(report, what_if, setting_changes, printable_report(source))
         case CheckFormat.MARKDOWN:
-            from kschedx.output.render.markdown import render_markdown
-
             return render_markdown(printable_report(report), printable_report(source))
     return None

@@ -6,13 +6,15 @@ are checked separately. With --no-cluster, an *assumed* cluster stands in for a 
 is the version of the manifests that was applied last.
 """
 
+from __future__ import annotations
+
 import os
 import sys
 from collections.abc import Sequence
 from contextlib import AbstractContextManager
 from functools import cached_property, partial
 from pathlib import Path
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from kschedx.answers.manifests.check import check_cluster
 from kschedx.answers.manifests.check_result import CheckResult
@@ -65,11 +67,14 @@ from kschedx.model.ecosystem.repository_tools import DEPENDENCY_FOLDERS
 from kschedx.model.snapshot.definition_files import DefinitionFiles
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.apiserver.validation.api_versions import refusal_if_not_served
-
-if TYPE_CHECKING:
-    from kschedx.answers.manifests.check_repository import RenderedRepository
-    from kschedx.answers.manifests.repository_patch import RepositoryPatch
-    from kschedx.input.repository.repository import Base
+lazy from kschedx.answers.any_change.written_objects import writes_of_manifests
+lazy from kschedx.answers.manifests.audit import MAX_FIXED_PROBLEMS, audit_cluster
+lazy from kschedx.answers.manifests.check_repository import RenderedRepository, RepositoryQuestion
+lazy from kschedx.answers.manifests.repository_patch import RepositoryPatch, repository_patch
+lazy from kschedx.changes.detection.audit.scope import AuditScope
+lazy from kschedx.findings.gitops_objects import gitops_findings
+lazy from kschedx.input.repository.programs import cleanup_on_signals
+lazy from kschedx.input.repository.repository import Base, Repository, RepositoryOptions
 
 _MAX_REASONS: Final = 3
 """The most skipped objects or files whose reasons an error message lists."""
@@ -137,8 +142,6 @@ class CheckRun(Record, dict=True):
         self, rendering: RenderingOptions
     ) -> tuple[RenderedRepository, CheckResult]:
         """Check the input as a repository, and return its rendering with the result."""
-        from kschedx.input.repository.programs import cleanup_on_signals
-
         files = manifest_documents(
             self.paths, max_bytes(self.sources), allow_empty=True, is_excluded=self._is_skipped
         )
@@ -168,9 +171,6 @@ class CheckRun(Record, dict=True):
 
     def audit(self, *, is_short: bool, with_fixes: bool) -> CheckResult:
         """Check the cluster's own workloads. If `is_short`, only the worst problems get a fix."""
-        from kschedx.answers.manifests.audit import MAX_FIXED_PROBLEMS, audit_cluster
-        from kschedx.changes.detection.audit.scope import AuditScope
-
         snapshot, setup = self._cluster
         max_fixed = MAX_FIXED_PROBLEMS if is_short else None
         with self._progress("checking"):
@@ -200,8 +200,6 @@ class CheckRun(Record, dict=True):
                 base = self._parse_manifests(base_files)
         change = ManifestChange(manifests or Manifests(), base, self.prune, self.server_side)
         if manifests is None:
-            from kschedx.input.repository.programs import cleanup_on_signals
-
             # Rendering starts programs such as helm, which must not outlive kschedx.
             with cleanup_on_signals():
                 return self._check_repository(files, change, rendering)
@@ -316,8 +314,6 @@ class CheckRun(Record, dict=True):
             merged = rendered.merge_results(results)
             if not rendering.diff:
                 return merged, None
-            from kschedx.answers.manifests.repository_patch import repository_patch
-
             return merged, repository_patch(rendered, results, partial(self._check, asks=False))
 
     @cached_property
@@ -328,12 +324,6 @@ class CheckRun(Record, dict=True):
     def _render(
         self, files: Sequence[Document], given: ManifestChange, rendering: RenderingOptions
     ) -> RenderedRepository:
-        from kschedx.answers.manifests.check_repository import (
-            RenderedRepository,
-            RepositoryQuestion,
-        )
-        from kschedx.input.repository.repository import Repository, RepositoryOptions
-
         nearby = DefinitionFiles([(file.name, file.content) for file in files])
         self._definitions["nearby_definitions"] = nearby
         values: list[Document] = []
@@ -391,8 +381,6 @@ class CheckRun(Record, dict=True):
         """
         snapshot, setup = cluster or self._cluster_for(change, quiet=True)
         if asks and self.asking.asks_anything:
-            from kschedx.answers.any_change.written_objects import writes_of_manifests
-
             find_writes = partial(writes_of_manifests, change=change, setup=setup)
             snapshot = self._live.add_server_answers(
                 self.asking, snapshot, find_writes, self.display._replace(quiet=True)
@@ -553,7 +541,5 @@ class CheckRun(Record, dict=True):
 
 def _has_refused_gitops_object(manifests: Manifests) -> bool:
     """Return whether Argo CD or Flux refuses an object, which is an answer without any workload."""
-    from kschedx.findings.gitops_objects import gitops_findings  # slow, and rarely needed
-
     findings = gitops_findings(manifests, Snapshot())
     return any(finding.lowered_severity is None for finding in findings)

@@ -8,7 +8,6 @@ import os
 import shlex
 from collections.abc import Callable, Iterable, Sequence
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 from kschedx.base.errors import KschedxError, UsageError
 from kschedx.base.record import Record, replace
@@ -20,10 +19,9 @@ from kschedx.findings.findings import Finding
 from kschedx.findings.settings import FILE, CheckSettings, settings_from
 from kschedx.input.files.settings_file import only_value
 from kschedx.input.files.sources import Document, load_documents
-
-if TYPE_CHECKING:
-    from kschedx.findings.own_settings import SettingChange
-    from kschedx.input.repository.git import Commit
+lazy from kschedx.findings import own_settings
+lazy from kschedx.findings.own_settings import SettingChange
+lazy from kschedx.input.repository.git import Commit
 
 
 class SettingsSource(Record):
@@ -90,8 +88,6 @@ def without_own_leniency(
     """
     if run.base_revision is None:
         return run, []
-    from kschedx.findings import own_settings
-
     base = run.base_revision.commit
     own = run.settings
     in_base = _settings_in_base(source, own, base)

@@ -1,7 +1,7 @@
 """The command `kschedx mcp`, which offers kschedx's other commands as tools to AI agents.
 
 This module only checks the options and starts the server. The tools are in `mcp_tools.py`, which is
-imported late because the SDK for the Model Context Protocol is an optional dependency.
+imported lazily because the SDK for the Model Context Protocol is an optional dependency.
 """
 
 import sys
@@ -20,6 +20,7 @@ from kschedx.cli.arguments.options import (
     with_option_groups,
 )
 from kschedx.cli.sources.rereading import Rereader
+lazy from kschedx.cli.agents.mcp_tools import create_server
 
 
 @with_option_groups
@@ -63,7 +64,5 @@ def mcp(
     cluster = Rereader(sources, display, autoscaler, asking)
     if sys.stdin.isatty() and not display.quiet:
         print("note: waiting for an MCP client: see kschedx mcp -h", file=sys.stderr)  # noqa: T201
-    from kschedx.cli.agents.mcp_tools import create_server
-
     create_server(cluster, namespace, renders=render).run()  # Runs until stdin is closed.
     return 0

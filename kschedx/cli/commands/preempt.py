@@ -25,6 +25,12 @@ from kschedx.cli.printing.writing import write_fix
 from kschedx.cli.sources.live_cluster import add_cluster_options
 from kschedx.cli.sources.needs import EventsToRead, Needs
 from kschedx.cli.sources.reading import read_cluster_and_setup
+lazy from kschedx.answers.preemption.preempt import preempt as build_report
+lazy from kschedx.answers.preemption.question import PreemptQuestion
+lazy from kschedx.answers.question.failed_reads import require_reads_for_all_clear
+lazy from kschedx.base.record import replace
+lazy from kschedx.output.render.text.preempt import render_preempt
+lazy from kschedx.output.reports.cards.preempt import preempt_card
 
 
 @with_option_groups
@@ -83,14 +89,6 @@ def preempt(
         raise UsageError("options-contradict", "--fix cannot be used with -o html")
     needs = Needs(namespace=namespace, events=EventsToRead.ASKED, preemptor=pod or "")
     snapshot, setup = read_cluster_and_setup(sources, display, needs)
-    # These imports are slow, and --help and usage errors do not need them.
-    from kschedx.answers.preemption.preempt import preempt as build_report
-    from kschedx.answers.preemption.question import PreemptQuestion
-    from kschedx.answers.question.failed_reads import require_reads_for_all_clear
-    from kschedx.base.record import replace
-    from kschedx.output.render.text.preempt import render_preempt
-    from kschedx.output.reports.cards.preempt import preempt_card
-
     writer = AnswerWriter(snapshot, sources, display, output, details=details, source=setup.source)
     question = PreemptQuestion(
         pod or "",

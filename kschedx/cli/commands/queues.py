@@ -20,6 +20,9 @@ from kschedx.cli.sources.live_cluster import add_cluster_options
 from kschedx.cli.sources.needs import Needs
 from kschedx.cli.sources.reading import read_cluster_and_setup
 from kschedx.cli.sources.required_input import RequiredInput, require_nodes
+lazy from kschedx.answers.pending.queues import queues as build_report
+lazy from kschedx.model.api.kueue import ClusterQueue
+lazy from kschedx.output.render.text.queues import render_queues
 
 
 @with_option_groups
@@ -47,10 +50,6 @@ def queues(
     need = RequiredInput.NOTHING if sources.filenames else RequiredInput.REPLAY
     needs = Needs(need, namespace=namespace, operators=False)
     snapshot, setup = read_cluster_and_setup(sources, display, needs)
-    from kschedx.answers.pending.queues import queues as build_report
-    from kschedx.model.api.kueue import ClusterQueue
-    from kschedx.output.render.text.queues import render_queues
-
     # Volcano's shares depend on the nodes, but Kueue's quotas do not.
     if not snapshot.all(ClusterQueue):
         require_nodes(snapshot, sources)

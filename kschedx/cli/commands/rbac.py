@@ -7,6 +7,7 @@ from typing import Annotated
 
 from kschedx.base.errors import UsageError
 from kschedx.cli.arguments.options import namespace_option
+lazy from kschedx.input.live.role import namespace_role
 
 
 def rbac(
@@ -25,8 +26,6 @@ def rbac(
       kschedx rbac -n shop | kubectl apply -f -
     """
     if namespace is not None:
-        from kschedx.input.live.role import namespace_role
-
         if not re.fullmatch(r"[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?", namespace):
             raise UsageError("not-a-namespace", f"{namespace!r} is not the name of a namespace")
         sys.stdout.write(namespace_role(namespace))

@@ -22,6 +22,8 @@ from kschedx.cli.printing.progress import progress_bar
 from kschedx.cli.printing.writing import what_if_of, write_report
 from kschedx.cli.sources.needs import Needs
 from kschedx.cli.sources.reading import read_cluster_and_setup
+lazy from kschedx.answers.pending.score import score as build_report
+lazy from kschedx.output.render.text.score import render_score
 
 
 @with_option_groups
@@ -46,9 +48,6 @@ def score(
     """
     needs = Needs(namespace=namespace, operators=False)
     snapshot, setup = read_cluster_and_setup(sources, display, needs)
-    from kschedx.answers.pending.score import score as build_report
-    from kschedx.output.render.text.score import render_score
-
     with progress_bar(sys.stderr, "replaying", quiet=display.quiet):
         report = build_report(snapshot, pod, namespace, setup).with_best_nodes(top)
     write_report(

@@ -7,7 +7,7 @@ import os
 import shutil
 import signal
 import sys
-from typing import TYPE_CHECKING, Annotated
+from typing import Annotated
 
 import typer
 
@@ -26,9 +26,12 @@ from kschedx.cli.arguments.options import (
 from kschedx.cli.sources.live_cluster import LiveCluster
 from kschedx.cli.sources.needs import EventsToRead, Needs
 from kschedx.cli.sources.required_input import RequiredInput
-
-if TYPE_CHECKING:
-    from kschedx.model.snapshot.snapshot import Snapshot
+lazy from kschedx.base.words import inflect, join_names
+lazy from kschedx.cli.shell.client import VARIABLE
+lazy from kschedx.cli.shell.server import Server
+lazy from kschedx.model.api.node import Node
+lazy from kschedx.model.api.pod import Pod
+lazy from kschedx.model.snapshot.snapshot import Snapshot
 
 
 @with_option_groups
@@ -70,9 +73,6 @@ def shell(
             f"{words[0]}: not found, or not executable",
             hint="name a program, such as: kschedx shell -- bash deploy.sh",
         )
-    from kschedx.cli.shell.client import VARIABLE
-    from kschedx.cli.shell.server import Server
-
     sources = Sources(None, context, kubeconfig, request_timeout, kubectl)
     cluster = LiveCluster(sources)
     namespace = namespace or cluster.namespace
@@ -92,10 +92,6 @@ def _describe(
     snapshot: Snapshot, cluster: LiveCluster, sources: Sources, *, is_followed: bool
 ) -> str:
     """Return the sentence that says what the shell follows."""
-    from kschedx.base.words import inflect, join_names
-    from kschedx.model.api.node import Node
-    from kschedx.model.api.pod import Pod
-
     name = cluster.access.resolved_context.display_name
     if not is_followed:
         return (

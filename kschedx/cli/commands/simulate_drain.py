@@ -8,7 +8,7 @@ simulation. The functions below the command also serve other commands that take 
 import functools
 import math
 from collections.abc import Sequence
-from typing import TYPE_CHECKING, Annotated
+from typing import Annotated
 
 import typer
 
@@ -38,11 +38,18 @@ from kschedx.cli.printing.simulation_output import (
 )
 from kschedx.cli.sources.needs import Needs
 from kschedx.cli.sources.reading import read_cluster_and_setup
-
-if TYPE_CHECKING:
-    from kschedx.answers.nodes.drain import DrainPlan
-    from kschedx.answers.question.setup import Setup
-    from kschedx.model.snapshot.snapshot import Snapshot
+lazy from kschedx.answers.nodes.drain import DrainPlan, selected_nodes
+lazy from kschedx.answers.nodes.drain import simulate_drain as simulate
+lazy from kschedx.answers.nodes.each_node import CaseRunner
+lazy from kschedx.answers.question.setup import Setup
+lazy from kschedx.answers.question.targets import find_node
+lazy from kschedx.base.record import replace
+lazy from kschedx.changes.scenarios.drain.kubectl import DrainOptions
+lazy from kschedx.cli.processes import map_in_processes
+lazy from kschedx.model.api.selectors import EVERYTHING, parse_selector_text
+lazy from kschedx.model.snapshot.snapshot import Snapshot
+lazy from kschedx.output.reports.cards.drain import drain_card
+lazy from kschedx.output.reports.cards.what_if import what_if_card
 
 _drain_option = functools.partial(typer.Option, rich_help_panel="Options of kubectl drain")
 
@@ -157,10 +164,6 @@ def simulate_drain(
         namespace=namespace, expendable_classes=report_output.strictness.expendable_classes
     )
     snapshot, setup = read_cluster_and_setup(sources, display, needs, autoscaler)
-    from kschedx.answers.nodes.drain import DrainPlan
-    from kschedx.changes.scenarios.drain.kubectl import DrainOptions
-    from kschedx.model.api.selectors import EVERYTHING, parse_selector_text
-
     plan = DrainPlan(
         DrainOptions(
             ignore_daemonsets=ignore_daemonsets,
@@ -183,10 +186,6 @@ def simulate_drain(
     node_names = resolve_node_names(snapshot, nodes, selector)
     if not each:
         return run_drain(snapshot, node_names, setup, plan, sources, output=report_output)
-    from kschedx.answers.nodes.each_node import CaseRunner
-    from kschedx.cli.processes import map_in_processes
-    from kschedx.output.reports.cards.what_if import what_if_card
-
     writer = report_output.make_writer(snapshot, sources, setup.source)
     with writer.show_progress("simulating") as on_progress:
         on_settled = writer.make_settled_callback(what_if_card, fix)
@@ -222,10 +221,6 @@ def resolve_node_names(
 
     Without either, return all nodes. Raises KschedxError, for example if a node does not exist.
     """
-    from kschedx.answers.nodes.drain import selected_nodes
-    from kschedx.answers.question.targets import find_node
-    from kschedx.model.api.selectors import parse_selector_text
-
     if not nodes:
         return selected_nodes(snapshot, parse_selector_text(selector or ""))
     bare_names = (node.rpartition("/")[2] for node in nodes)  # kubectl also accepts "node/n1"
@@ -242,10 +237,6 @@ def run_drain(
     output: SimulationOutput,
 ) -> int:
     """Simulate a drain with a progress bar, write the report, and return the exit code."""
-    from kschedx.answers.nodes.drain import simulate_drain as simulate
-    from kschedx.base.record import replace
-    from kschedx.output.reports.cards.drain import drain_card
-
     writer = output.make_writer(snapshot, sources, setup.source)
     # A terminal gets the first lines of the answer while the search for fixes goes on.
     plan = replace(plan, on_settled=writer.make_settled_callback(drain_card, output.fix))

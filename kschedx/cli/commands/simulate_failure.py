@@ -5,7 +5,7 @@ With --each or without arguments, it simulates one failure for each node or zone
 results. This module has the options and writes the output.
 """
 
-from typing import TYPE_CHECKING, Annotated
+from typing import Annotated
 
 import typer
 
@@ -34,9 +34,11 @@ from kschedx.cli.printing.simulation_output import (
 )
 from kschedx.cli.sources.needs import Needs
 from kschedx.cli.sources.reading import read_cluster_and_setup
-
-if TYPE_CHECKING:
-    from kschedx.output.reports.what_if import WhatIfReport
+lazy from kschedx.answers.nodes import failure
+lazy from kschedx.answers.nodes.each_node import CaseRunner
+lazy from kschedx.cli.processes import map_in_processes
+lazy from kschedx.output.reports.cards.what_if import what_if_card
+lazy from kschedx.output.reports.what_if import WhatIfReport
 
 
 @with_option_groups
@@ -108,11 +110,6 @@ def simulate_failure(
         namespace=namespace, expendable_classes=report_output.strictness.expendable_classes
     )
     snapshot, setup = read_cluster_and_setup(sources, display, needs, autoscaler)
-    from kschedx.answers.nodes import failure
-    from kschedx.answers.nodes.each_node import CaseRunner
-    from kschedx.cli.processes import map_in_processes
-    from kschedx.output.reports.cards.what_if import what_if_card
-
     node_names = resolve_node_names(snapshot, nodes, selector)
     writer = report_output.make_writer(snapshot, sources, setup.source)
     # A terminal gets the first lines of the answer while the search for fixes goes on.

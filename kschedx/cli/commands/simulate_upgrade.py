@@ -14,7 +14,7 @@ import enum
 import functools
 import re
 from collections.abc import Sequence
-from typing import TYPE_CHECKING, Annotated, NamedTuple
+from typing import Annotated, NamedTuple
 
 import typer
 
@@ -56,12 +56,23 @@ from kschedx.cli.sources.reading import (
     refuse_stdin_twice,
 )
 from kschedx.cli.sources.required_input import RequiredInput
-
-if TYPE_CHECKING:
-    from kschedx.answers.rollouts.maximum import RequestedMaximum
-    from kschedx.changes.deploy.manifests.plan import ManifestChange
-    from kschedx.model.cluster.clock import Timing
-    from kschedx.output.reports.upgrade import RolloutList, RolloutReport
+lazy from kschedx.answers.nodes.drain import DrainPlan, selected_nodes
+lazy from kschedx.answers.nodes.node_upgrades import UpgradeSettings, upgrade_plan
+lazy from kschedx.answers.rollouts.maximum import RequestedMaximum, find_maximum
+lazy from kschedx.answers.rollouts.upgrade import UpgradeOptions
+lazy from kschedx.answers.rollouts.upgrade_list import simulate_all
+lazy from kschedx.answers.rollouts.upgrade_target import simulate_change, writes_of_change
+lazy from kschedx.base.record import replace
+lazy from kschedx.changes.deploy.manifests.plan import ManifestChange
+lazy from kschedx.changes.verdicts.risk import RiskCode
+lazy from kschedx.cli.processes import map_in_processes
+lazy from kschedx.input.files.manifests import read_manifests
+lazy from kschedx.model.api.quantity import QuantityError, scheduler_amount
+lazy from kschedx.model.api.selectors import parse_selector_text
+lazy from kschedx.model.cluster.clock import Timing
+lazy from kschedx.output.reports.cards.upgrade import rollout_card
+lazy from kschedx.output.reports.settled import ignore_unfinished
+lazy from kschedx.output.reports.upgrade import RolloutList, RolloutReport
 
 _rollout_option = functools.partial(typer.Option, rich_help_panel="Rollouts: how to simulate")
 _node_option = functools.partial(typer.Option, rich_help_panel="Node upgrades")
@@ -277,13 +288,6 @@ def simulate_upgrade(
         expendable_classes=report_output.strictness.expendable_classes,
     )
     snapshot, setup = read_cluster_and_setup(sources, display, needs, autoscaler, live=live)
-    from kschedx.answers.rollouts.upgrade import UpgradeOptions
-    from kschedx.answers.rollouts.upgrade_list import simulate_all
-    from kschedx.answers.rollouts.upgrade_target import simulate_change, writes_of_change
-    from kschedx.cli.processes import map_in_processes
-    from kschedx.output.reports.cards.upgrade import rollout_card
-    from kschedx.output.reports.settled import ignore_unfinished
-
     writer = report_output.make_writer(snapshot, sources, setup.source)
     # The beginning of the answer can be shown early only for a single rollout. With --all or --to,
     # the answer may sum up several simulations.
@@ -306,8 +310,6 @@ def simulate_upgrade(
                 snapshot, setup, options, namespace, on_progress
             )
     else:
-        from kschedx.base.record import replace  # it loads msgspec, which --help does not need
-
         change = replace(change, manifest_change=manifests)
         snapshot = replace(snapshot, given_definitions=read_definitions(definitions or (), sources))
         # This contacts the API server only with --dry-run=server or --read-keys.
@@ -324,8 +326,6 @@ def simulate_upgrade(
 
 def _refusal_in(report: RolloutReport | RolloutList) -> KschedxError | None:
     """Return the error with which the command ends if the change is refused; else None."""
-    from kschedx.changes.verdicts.risk import RiskCode
-
     for risk in report.assessment.risks:
         if risk.code is RiskCode.REFUSED:
             return KschedxError("refused-change", risk.message)
@@ -347,9 +347,6 @@ def _read_change(
     """
     if to is None:
         return None
-    from kschedx.changes.deploy.manifests.plan import ManifestChange
-    from kschedx.input.files.manifests import read_manifests
-
     with file_progress_bar((to, *(base or ())), display) as on_read:
         manifests_in = functools.partial(
             read_manifests, namespace=namespace, max_bytes=max_bytes(sources), on_read=on_read
@@ -374,9 +371,6 @@ def _find_maximum(
     """
     needs = Needs(namespace=namespace, expendable_classes=output.strictness.expendable_classes)
     snapshot, setup = read_cluster_and_setup(sources, output.display, needs, autoscaler)
-    from kschedx.answers.rollouts.maximum import find_maximum
-    from kschedx.answers.rollouts.upgrade import UpgradeOptions
-
     writer = output.make_writer(snapshot, sources, setup.source)
     with writer.show_progress("searching") as on_progress:
         question = maximum.question(snapshot, target, namespace, on_progress)
@@ -406,10 +400,6 @@ def _upgrade_nodes(
     fixes: bool,
 ) -> int:
     """Simulate a node upgrade, write the report, and return the exit code."""
-    from kschedx.answers.nodes.drain import DrainPlan, selected_nodes
-    from kschedx.answers.nodes.node_upgrades import UpgradeSettings, upgrade_plan
-    from kschedx.model.api.selectors import parse_selector_text
-
     # An empty selector would match every node.
     if not (upgrade.nodes and all(map(str.strip, upgrade.nodes))):
         raise UsageError(
@@ -440,8 +430,6 @@ def _parse_allocatable_changes(text: str) -> tuple[tuple[str, int], ...]:
 
     Raises UsageError.
     """
-    from kschedx.model.api.quantity import QuantityError, scheduler_amount
-
     changes = []
     for part in filter(None, text.split(",")):
         name, _, quantity = part.partition("=")

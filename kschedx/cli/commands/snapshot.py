@@ -23,6 +23,10 @@ from kschedx.cli.printing.writing import what_if_of, write_report
 from kschedx.cli.sources.needs import EventsToRead, Needs
 from kschedx.cli.sources.reading import read_cluster_and_setup
 from kschedx.cli.sources.required_input import RequiredInput
+lazy from kschedx.answers.question.failed_reads import require_reads_for_any_question
+lazy from kschedx.answers.take_snapshot import take_snapshot
+lazy from kschedx.input.files.save import require_replaceable, write_snapshot_file
+lazy from kschedx.output.render.text.snapshot import render_snapshot
 
 STDOUT = "-"
 
@@ -87,8 +91,6 @@ def snapshot(
     """
     if redact and with_messages:
         raise UsageError("options-contradict", "--with-messages cannot be used with --redact")
-    from kschedx.input.files.save import require_replaceable, write_snapshot_file
-
     if file != STDOUT:
         require_replaceable(Path(file), "snapshot")
     needs = Needs(
@@ -99,10 +101,6 @@ def snapshot(
         reactions=False,
     )
     cluster, setup = read_cluster_and_setup(sources, display, needs)
-    from kschedx.answers.question.failed_reads import require_reads_for_any_question
-    from kschedx.answers.take_snapshot import take_snapshot
-    from kschedx.output.render.text.snapshot import render_snapshot
-
     require_reads_for_any_question(cluster)
     progress_label = "redacting" if redact else "saving"
     with progress_bar(sys.stderr, progress_label, quiet=display.quiet) as on_progress:

@@ -9,7 +9,7 @@ import os
 import sys
 from collections.abc import Iterator, Sequence
 from pathlib import Path
-from typing import TYPE_CHECKING, Annotated
+from typing import Annotated
 
 import typer
 
@@ -48,9 +48,17 @@ from kschedx.cli.sources.reading import (
 )
 from kschedx.cli.sources.required_input import RequiredInput
 from kschedx.cli.sources.script_programs import ScriptPrograms
-
-if TYPE_CHECKING:
-    from kschedx.changes.deploy.kubectl.reader import Script
+lazy from kschedx.answers.any_change.script import try_script
+lazy from kschedx.answers.any_change.written_objects import requests_of_script
+lazy from kschedx.answers.rollouts.upgrade import UpgradeOptions
+lazy from kschedx.base.record import replace
+lazy from kschedx.changes.deploy.errors import UnreadableError
+lazy from kschedx.changes.deploy.kubectl.reader import Readers, Script
+lazy from kschedx.changes.deploy.shell.limits import MAX_SCRIPT_BYTES, require_size
+lazy from kschedx.changes.deploy.shell.reading import given_variables, read_script
+lazy from kschedx.input.files.sources import STDIN_NAME, kubectl_documents, to_utf_8
+lazy from kschedx.output.reports.cards.what_if import what_if_card
+lazy from kschedx.replay.apiserver.objects.named import ManifestFile
 
 
 @with_option_groups
@@ -139,9 +147,6 @@ def try_commands(
         expendable_classes=report_output.strictness.expendable_classes,
     )
     snapshot, setup = read_cluster_and_setup(sources, display, needs, autoscaler, live=live)
-    from kschedx.answers.any_change.written_objects import requests_of_script
-    from kschedx.base.record import replace
-
     snapshot = replace(
         snapshot,
         context_namespace=namespace or snapshot.context_namespace,
@@ -154,11 +159,6 @@ def try_commands(
         display,
         setup.config_finder,
     )
-    # These are imported while the server answers.
-    from kschedx.answers.any_change.script import try_script
-    from kschedx.answers.rollouts.upgrade import UpgradeOptions
-    from kschedx.output.reports.cards.what_if import what_if_card
-
     writer = report_output.make_writer(snapshot, sources, setup.source)
     with writer.show_progress("simulating"):
         options = UpgradeOptions(
@@ -185,13 +185,6 @@ def _read_script(
     words: Sequence[str], env: Sequence[str], sources: Sources, programs: ScriptPrograms
 ) -> Script:
     """Read the command in the arguments, or the script on standard input. Raises KschedxError."""
-    from kschedx.changes.deploy.errors import UnreadableError
-    from kschedx.changes.deploy.kubectl.reader import Readers
-    from kschedx.changes.deploy.shell.limits import MAX_SCRIPT_BYTES, require_size
-    from kschedx.changes.deploy.shell.reading import given_variables, read_script
-    from kschedx.input.files.sources import STDIN_NAME, kubectl_documents, to_utf_8
-    from kschedx.replay.apiserver.objects.named import ManifestFile
-
     # All paths that this run reads. At most one of them may be "-", for standard input.
     input_paths = [*(sources.filenames or ()), *(sources.with_files or ())]
 

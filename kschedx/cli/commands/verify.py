@@ -22,6 +22,8 @@ from kschedx.cli.printing.writing import what_if_of, write_report
 from kschedx.cli.sources.needs import Needs
 from kschedx.cli.sources.reading import read_cluster_and_setup
 from kschedx.cli.sources.required_input import RequiredInput, require_nodes
+lazy from kschedx.answers.pending.verify import verify as build_report
+lazy from kschedx.output.render.text.verify import render_verify
 
 
 @with_option_groups
@@ -49,9 +51,6 @@ def verify(
     # Files without nodes are accepted, but a denied permission to list nodes is an error.
     if snapshot.coverage.is_unreadable("Node"):
         require_nodes(snapshot, sources)
-    from kschedx.answers.pending.verify import verify as build_report
-    from kschedx.output.render.text.verify import render_verify
-
     with progress_bar(sys.stderr, "verifying", quiet=display.quiet) as on_progress:
         report = build_report(snapshot, setup, namespace=namespace, on_progress=on_progress)
     write_report(

@@ -8,7 +8,7 @@ import signal
 import sys
 import time
 from datetime import UTC, datetime
-from typing import TYPE_CHECKING, Annotated
+from typing import Annotated
 
 import typer
 
@@ -25,9 +25,12 @@ from kschedx.cli.arguments.options import (
 from kschedx.cli.printing.progress import progress_bar
 from kschedx.cli.sources.needs import EventsToRead, Needs
 from kschedx.cli.sources.rereading import Rereader
-
-if TYPE_CHECKING:
-    from kschedx.output.reports.watch import WatchReport
+lazy from kschedx.answers.pending.watch import watch as build_report
+lazy from kschedx.answers.question.failed_reads import require_reads_of_workloads
+lazy from kschedx.cli.printing.metrics_server import MetricsServer
+lazy from kschedx.cli.processes import map_in_processes
+lazy from kschedx.output.render.prometheus import render_metrics
+lazy from kschedx.output.reports.watch import WatchReport
 
 
 @with_option_groups
@@ -69,8 +72,6 @@ def watch(
     interval_seconds = parse_duration_option(interval)
     if interval_seconds is None:
         raise UsageError("no-interval", "--interval must be longer than 0")
-    from kschedx.cli.printing.metrics_server import MetricsServer
-
     cluster = Rereader(sources, display, autoscaler)
     watcher = _Watcher(cluster, namespace)
     # Kubernetes stops a container with SIGTERM. Let that raise KeyboardInterrupt, like Ctrl-C.
@@ -109,11 +110,6 @@ class _Watcher:
 
         `quiet` hides the progress bar. Raises KschedxError if the cluster cannot be read.
         """
-        from kschedx.answers.pending.watch import watch as build_report
-        from kschedx.answers.question.failed_reads import require_reads_of_workloads
-        from kschedx.cli.processes import map_in_processes
-        from kschedx.output.reports.watch import WatchReport
-
         if self._report is None or self._cluster.may_have_changed:
             now = datetime.now(UTC)  # noqa: TID251 - this layer may ask the clock
             snapshot, setup = self._cluster.read(Needs(events=EventsToRead.ASKED))
@@ -143,7 +139,5 @@ class _Watcher:
 
     def metrics(self) -> str:
         """Return the latest report in Prometheus' text format. The server's threads call this."""
-        from kschedx.output.render.prometheus import render_metrics
-
         assert self._report is not None  # the server starts after the first refresh
         return render_metrics(self._report, read_at=self._read_at, errors=self._error_count)

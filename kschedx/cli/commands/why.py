@@ -5,7 +5,7 @@ of all Pending pods. This module checks the options and writes the output, and
 `kschedx.answers.pending.why` computes the report.
 """
 
-from typing import TYPE_CHECKING, Annotated, Final
+from typing import Annotated, Final
 
 import typer
 
@@ -29,11 +29,20 @@ from kschedx.cli.sources.live_cluster import add_cluster_options
 from kschedx.cli.sources.needs import EventsToRead, Needs
 from kschedx.cli.sources.reading import read_cluster_and_setup
 from kschedx.cli.sources.required_input import RequiredInput
-
-if TYPE_CHECKING:
-    from kschedx.output.render.text.page import Style
-    from kschedx.output.reports.pod_groups import PodGroupReport, QueueReport
-    from kschedx.output.reports.why import WhyReport
+lazy from kschedx.answers.pending.pod_groups import why_group_or_queue
+lazy from kschedx.answers.pending.why import WhyQuestion
+lazy from kschedx.answers.pending.why import why as build_report
+lazy from kschedx.answers.question.failed_reads import require_reads_for_all_clear
+lazy from kschedx.answers.question.targets import may_name_volcano_group
+lazy from kschedx.base.record import replace
+lazy from kschedx.cli.processes import map_in_processes
+lazy from kschedx.model.api.selectors import parse_selector_text
+lazy from kschedx.output.render.text.page import Style
+lazy from kschedx.output.render.text.pod_groups import render_group, render_queue
+lazy from kschedx.output.render.text.why import render_why
+lazy from kschedx.output.reports.cards.why import preview_card
+lazy from kschedx.output.reports.pod_groups import PodGroupReport, QueueReport
+lazy from kschedx.output.reports.why import WhyReport
 
 _POD_WORDS: Final = ("pods", "pod", "po")
 """kubectl's names for the kind Pod. `kschedx why pods` asks about all Pending pods."""
@@ -130,15 +139,6 @@ def why(
         takes_cut_off=not exit_code,
     )
     snapshot, setup = read_cluster_and_setup(sources, display, needs, autoscaler)
-    from kschedx.answers.pending.why import WhyQuestion
-    from kschedx.answers.pending.why import why as build_report
-    from kschedx.answers.question.failed_reads import require_reads_for_all_clear
-    from kschedx.answers.question.targets import may_name_volcano_group
-    from kschedx.base.record import replace
-    from kschedx.cli.processes import map_in_processes
-    from kschedx.model.api.selectors import parse_selector_text
-    from kschedx.output.reports.cards.why import preview_card
-
     writer = AnswerWriter(snapshot, sources, display, output, details=details, source=setup.source)
     question = WhyQuestion(
         target=target,
@@ -160,8 +160,6 @@ def why(
             # only if the target may be such an object, or a pod in a PodGroup.
             volcano_report = None
             if may_name_volcano_group(snapshot, target):
-                from kschedx.answers.pending.pod_groups import why_group_or_queue
-
                 volcano_report = why_group_or_queue(snapshot, question, setup, on_progress)
             report = volcano_report or build_report(snapshot, question, setup, on_progress)
             return (
@@ -188,8 +186,6 @@ def _answer_for_single_cause(overview: PodGroupReport | QueueReport | WhyReport)
     An overview that has a single cause includes the full answer for it, with numbered fixes.
     Raises UsageError for any other overview.
     """
-    from kschedx.output.reports.why import WhyReport
-
     if isinstance(overview, WhyReport) and overview.full_answer is not None:
         return overview.full_answer
     raise UsageError(
@@ -208,14 +204,8 @@ def _has_fix(report: PodGroupReport | QueueReport | WhyReport, number: int) -> b
 
 
 def _render_text(report: PodGroupReport | QueueReport | WhyReport, style: Style) -> str:
-    from kschedx.output.render.text.why import render_why
-    from kschedx.output.reports.why import WhyReport
-
     if isinstance(report, WhyReport):
         return render_why(report, style)
-    from kschedx.output.render.text.pod_groups import render_group, render_queue
-    from kschedx.output.reports.pod_groups import PodGroupReport
-
     if isinstance(report, PodGroupReport):
         return render_group(report, style)
     return render_queue(report, style)

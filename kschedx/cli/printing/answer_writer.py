@@ -6,27 +6,26 @@ report is finished. A *card* is the text form of a report, and a part of it is *
 later work will change it.
 """
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager
 from functools import cached_property
-from typing import TYPE_CHECKING
 
 from kschedx.base.words import OnProgress, no_progress
 from kschedx.cli.arguments.options import Display, PageFormat, Sources
 from kschedx.cli.printing.progress import progress_bar
 from kschedx.cli.printing.writing import style_of_stdout, what_if_of, write_report
 from kschedx.cli.sources.live_cluster import add_cluster_options
-
-if TYPE_CHECKING:
-    from kschedx.model.snapshot.snapshot import Snapshot
-    from kschedx.output.render.text.page import Style
-    from kschedx.output.reports.cards.card import Card
-    from kschedx.output.reports.settled import OnSettled, Settled
-    from kschedx.output.reports.simulation import SimulationReport
-    from kschedx.output.reports.upgrade import RolloutList
+lazy from kschedx.answers.question.failed_reads import require_reads_for_report
+lazy from kschedx.base.record import replace
+lazy from kschedx.model.snapshot.snapshot import Snapshot
+lazy from kschedx.output.render.text.card import render_beginning
+lazy from kschedx.output.render.text.page import Style
+lazy from kschedx.output.reports.cards.card import Card
+lazy from kschedx.output.reports.printable import printable_report
+lazy from kschedx.output.reports.settled import OnSettled, Settled, ignore_unfinished
+lazy from kschedx.output.reports.simulation import SimulationReport
+lazy from kschedx.output.reports.upgrade import RolloutList
 
 
 class AnswerWriter:
@@ -74,9 +73,6 @@ class AnswerWriter:
         with that option, for other formats than text, or if stdout is not a terminal. Nor does it
         after a failed read, which may yet turn the answer into an error.
         """
-        from kschedx.output.render.text.card import render_beginning
-        from kschedx.output.reports.printable import printable_report
-        from kschedx.output.reports.settled import Settled, ignore_unfinished
 
         def write(report: Report, settled: Settled) -> None:
             card = as_card(printable_report(add_cluster_options(report, self._sources)))
@@ -92,8 +88,6 @@ class AnswerWriter:
 
     def require_reads(self, report: SimulationReport | RolloutList) -> None:
         """Raise KschedxError if the report on a change may rest on a read that has failed."""
-        from kschedx.answers.question.failed_reads import require_reads_for_report
-
         require_reads_for_report(self._snapshot, report)
 
     def write[Report](
@@ -120,8 +114,6 @@ class AnswerWriter:
 
     def _keep_initial_width(self, style: Style) -> Style:
         """Return the style with the width of the text so far, even if the window was resized."""
-        from kschedx.base.record import replace
-
         return replace(style, width=self._style.width) if self._printed_text else style
 
     def _take_unwritten_part(self, text: str) -> str:

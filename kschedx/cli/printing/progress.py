@@ -8,8 +8,6 @@ All steps share one line, which shows the innermost. A thread draws it with plai
 quick command imports nothing for it, and a killed one leaves the terminal as it was.
 """
 
-from __future__ import annotations
-
 import os
 import threading
 import time

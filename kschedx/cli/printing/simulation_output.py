@@ -5,9 +5,11 @@ That object prints the report, or one fix with `--fix N`, and returns the exit c
 and `--accept` call for.
 """
 
+from __future__ import annotations
+
 import sys
 from collections.abc import Iterable, Sequence
-from typing import TYPE_CHECKING, Annotated, Any, NamedTuple
+from typing import Annotated, Any, NamedTuple
 
 import typer
 
@@ -17,14 +19,17 @@ from kschedx.cli.printing.answer_writer import AnswerWriter
 from kschedx.cli.printing.writing import write_fix
 from kschedx.cli.sources.live_cluster import add_cluster_options
 from kschedx.cli.sources.reading import parse_seconds_option
-
-if TYPE_CHECKING:
-    from kschedx.findings.fail_on import Strictness
-    from kschedx.model.cluster.clock import Timing
-    from kschedx.model.snapshot.snapshot import Snapshot
-    from kschedx.output.reports.drain import DrainReport
-    from kschedx.output.reports.upgrade import RolloutList, RolloutReport
-    from kschedx.output.reports.what_if import WhatIfReport
+lazy from kschedx.base.record import replace
+lazy from kschedx.findings.accept import Acceptance
+lazy from kschedx.findings.fail_on import Strictness
+lazy from kschedx.model.cluster.clock import Timing
+lazy from kschedx.model.snapshot.snapshot import Snapshot
+lazy from kschedx.output.render.text.drain import render_drain
+lazy from kschedx.output.render.text.upgrade import render_upgrade
+lazy from kschedx.output.render.text.what_if import render_what_if
+lazy from kschedx.output.reports.drain import DrainReport
+lazy from kschedx.output.reports.upgrade import RolloutList, RolloutReport
+lazy from kschedx.output.reports.what_if import WhatIfReport
 
 StopSeconds = Annotated[
     float | None,
@@ -52,8 +57,6 @@ NoFixes = Annotated[bool, typer.Option("--no-fixes", help="Do not search for fix
 
 def parse_timing(stop_seconds: float | None, start_seconds: float) -> Timing:
     """Return the timing that --stop-seconds and --start-seconds set. Raises UsageError."""
-    from kschedx.model.cluster.clock import Timing
-
     stop = None if stop_seconds is None else parse_seconds_option("--stop-seconds", stop_seconds)
     start = parse_seconds_option("--start-seconds", start_seconds)
     return Timing(stop_seconds=stop, start_seconds=start)
@@ -67,10 +70,6 @@ def parse_strictness(
     `is_failure` is for a loss of nodes. That is no change that anybody could stop, and workloads
     that recover from it often have an outage first, so the verdict Unsafe passes by default.
     """
-    from kschedx.base.record import replace
-    from kschedx.findings.accept import Acceptance
-    from kschedx.findings.fail_on import Strictness
-
     accepted = (Acceptance.parse(value, "--accept") for value in accept or ())
     values = fail_on or ()
     strictness = Strictness.of(values) if is_failure else Strictness.of_simulated_change(values)
@@ -126,8 +125,6 @@ class SimulationOutput(NamedTuple):
         Pass `error` if the report explains why a simulated command would be refused. The error is
         raised after the output is written, so that it decides the exit code.
         """
-        from kschedx.output.reports.upgrade import RolloutList
-
         writer.require_reads(report)
         report = add_cluster_options(report, sources)
         if self.fix is not None:
@@ -158,15 +155,8 @@ class SimulationOutput(NamedTuple):
 
 def _text_renderer(report: object) -> Any:
     """Return the function that renders this type of report as text."""
-    from kschedx.output.render.text.drain import render_drain
-    from kschedx.output.render.text.upgrade import render_upgrade
-    from kschedx.output.reports.drain import DrainReport
-    from kschedx.output.reports.upgrade import RolloutList, RolloutReport
-
     if isinstance(report, DrainReport):
         return render_drain
     if isinstance(report, RolloutReport | RolloutList):
         return render_upgrade
-    from kschedx.output.render.text.what_if import render_what_if
-
     return render_what_if

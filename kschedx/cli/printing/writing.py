@@ -8,18 +8,23 @@ objects in the cluster can put them into names and messages.
 import os
 import shutil
 import sys
-from typing import TYPE_CHECKING, Any
+from typing import Any
+lazy from collections.abc import Callable
 
 from kschedx.cli.arguments.command_line import repeatable_arguments, source_options
 from kschedx.cli.arguments.options import Display, OutputFormat, PageFormat
 from kschedx.cli.printing.progress import progress_bar
-
-if TYPE_CHECKING:
-    from collections.abc import Callable
-
-    from kschedx.model.snapshot.snapshot import Snapshot
-    from kschedx.output.render.text.page import Style
-    from kschedx.output.reports.assumed_cluster import AssumedCluster
+lazy from kschedx.base.record import replace
+lazy from kschedx.model.api.node import Node
+lazy from kschedx.model.cluster.wording.names import short_node_names
+lazy from kschedx.model.snapshot.snapshot import Snapshot
+lazy from kschedx.output.render.html.report import render_html
+lazy from kschedx.output.render.json import render_json
+lazy from kschedx.output.render.text.fixes import render_fix
+lazy from kschedx.output.render.text.page import PIPE_WIDTH, Style
+lazy from kschedx.output.render.yaml import render_kustomization, render_yaml
+lazy from kschedx.output.reports.assumed_cluster import AssumedCluster
+lazy from kschedx.output.reports.printable import printable_report
 
 
 def write_report[Report](
@@ -43,22 +48,12 @@ def write_report[Report](
     """
     with progress_bar(sys.stderr, "writing the answer", quiet=display.quiet):
         if output == OutputFormat.JSON:
-            from kschedx.output.render.json import render_json
-
             text = render_json(report, what_if)
         elif output == OutputFormat.YAML:
-            from kschedx.output.render.yaml import render_yaml
-
             text = render_yaml(report, what_if)
         elif output is PageFormat.HTML:
-            from kschedx.output.render.html.report import render_html
-            from kschedx.output.reports.printable import printable_report
-
             text = render_html(printable_report(report), source)
         else:
-            from kschedx.base.record import replace
-            from kschedx.output.reports.printable import printable_report
-
             style = replace(
                 style_of_stdout(display, snapshot, details=details), source=source, target=target
             )
@@ -70,8 +65,6 @@ def what_if_of(snapshot: Snapshot | None) -> AssumedCluster | None:
     """Return what --with, --without and --add-nodes have changed; None if they were not used."""
     if snapshot is None or not snapshot.has_what_if_changes:
         return None
-    from kschedx.output.reports.assumed_cluster import AssumedCluster
-
     return AssumedCluster.of(snapshot)
 
 
@@ -82,13 +75,8 @@ def write_fix(report: Any, number: int, output: PageFormat) -> None:
     KschedxError if the report has no such fix.
     """
     if output is PageFormat.TEXT:
-        from kschedx.output.render.text.fixes import render_fix
-        from kschedx.output.reports.printable import printable_report
-
         sys.stdout.write(render_fix(printable_report(report).fix(number), source_options()))
     else:
-        from kschedx.output.render.yaml import render_kustomization
-
         sys.stdout.write(render_kustomization(report.fix(number)))
 
 
@@ -97,10 +85,6 @@ def style_of_stdout(display: Display, snapshot: Snapshot | None, *, details: boo
 
     If stdout is not a terminal, a fixed default width is used.
     """
-    from kschedx.model.api.node import Node
-    from kschedx.model.cluster.wording.names import short_node_names
-    from kschedx.output.render.text.page import PIPE_WIDTH, Style
-
     is_terminal = sys.stdout.isatty()
     no_color = display.no_color or os.environ.get("NO_COLOR") or os.environ.get("TERM") == "dumb"
     return Style(

@@ -40,7 +40,8 @@ def index_cluster(snapshot: Snapshot) -> None:
     """Build the indexes that most answers use. Each then updates them by what has changed."""
     setup = set_up(stated=snapshot.version)
     snapshot = apply_server_defaults(with_implied_replica_sets(snapshot), setup.server_release)
-    for kind in (Pod, *WORKLOADS):
+    snapshot.in_namespace(Pod, "")
+    for kind in WORKLOADS:
         snapshot.in_namespace(kind, "")
     for select in SELECTIONS:
         select(snapshot)

@@ -14,7 +14,7 @@ from contextvars import ContextVar
 from functools import cache, cached_property, partial
 from importlib import import_module
 from threading import Thread
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from kschedx.base.errors import KschedxError
 from kschedx.cli.arguments.command_line import cluster_options
@@ -28,25 +28,33 @@ from kschedx.cli.arguments.options import (
 from kschedx.cli.printing.progress import hidden_progress, progress_bar
 from kschedx.cli.sources.needs import Needs
 from kschedx.cli.sources.required_input import required_kinds
-
-if TYPE_CHECKING:
-    from kschedx.cli.sources.asking import FindRequests
-    from kschedx.input.live.access import ClusterAccess
-    from kschedx.input.live.client import ClusterConnection
-    from kschedx.input.live.config_objects import ConfigFinder
-    from kschedx.input.live.follower import Follower
-    from kschedx.input.live.kubeconfig import ResolvedContext
-    from kschedx.input.live.link_ends import LinkEndReader
-    from kschedx.input.live.lister import PodListener
-    from kschedx.input.live.metrics import MetricsReader
-    from kschedx.input.live.replica_sets import ReplicaSetReader
-    from kschedx.model.api.pod import Pod
-    from kschedx.model.cluster.views.cluster_view import ClusterView
-    from kschedx.model.cluster.views.view_builder import ViewBuilder
-    from kschedx.model.snapshot.snapshot import Snapshot
-    from kschedx.model.snapshot.wanted_kind import WantedKind
-    from kschedx.replay.apiserver.write import Write
-    from kschedx.replay.schedulers.choice import SchedulerChoice
+lazy from kschedx.advice.edits.edit import Step
+lazy from kschedx.answers.question.setup import set_up
+lazy from kschedx.base.record import replace
+lazy from kschedx.cli.sources.asking import DefaultDryRun, FindRequests, with_server_answers
+lazy from kschedx.input.live.access import ClusterAccess, ClusterOptions
+lazy from kschedx.input.live.client import ClusterConnection
+lazy from kschedx.input.live.cloud_names import cloud_names
+lazy from kschedx.input.live.config_objects import ConfigFinder
+lazy from kschedx.input.live.follower import Follower
+lazy from kschedx.input.live.kubeconfig import ResolvedContext
+lazy from kschedx.input.live.link_ends import LinkEndReader, read_link_ends
+lazy from kschedx.input.live.lister import Lister, PodListener
+lazy from kschedx.input.live.metrics import MetricsReader, read_metrics
+lazy from kschedx.input.live.own_rights import read_rights
+lazy from kschedx.input.live.read import read_cluster
+lazy from kschedx.input.live.replica_sets import ReplicaSetReader
+lazy from kschedx.input.live.served_api import LiveApi
+lazy from kschedx.model.api.pod import Pod
+lazy from kschedx.model.cluster.views.cluster_view import ClusterView
+lazy from kschedx.model.cluster.views.view_builder import ViewBuilder
+lazy from kschedx.model.cluster.wording.command_line import CommandLine
+lazy from kschedx.model.snapshot.snapshot import Snapshot
+lazy from kschedx.model.snapshot.wanted_kind import WantedKind
+lazy from kschedx.output.reports.printable import replace_parts
+lazy from kschedx.replay.apiserver.write import Write
+lazy from kschedx.replay.schedulers.choice import SchedulerChoice
+lazy from kschedx.rows.row import Label, Row
 
 SHARED_FOLLOWER: Final[ContextVar[Callable[[ClusterConnection], Follower | None] | None]] = (
     ContextVar("shared_follower", default=None)
@@ -69,8 +77,6 @@ class LiveCluster:
     @cached_property
     def access(self) -> ClusterAccess:
         """The connection settings of the cluster. Raises UsageError for an invalid option."""
-        from kschedx.input.live.access import ClusterAccess, ClusterOptions
-
         sources = self._sources
         seconds = None
         if sources.request_timeout is not None:
@@ -91,8 +97,6 @@ class LiveCluster:
 
     def version(self) -> str | None:
         """Ask the server for its Kubernetes version. Return None if it does not tell."""
-        from kschedx.input.live.lister import Lister
-
         with closing(self.access.connect()) as cluster:
             version, _ = Lister(cluster).version()
         return version
@@ -103,11 +107,6 @@ class LiveCluster:
         Raises KschedxError if a required kind cannot be read. A `listener` gets the pods while they
         arrive.
         """
-        from kschedx.base.record import replace
-        from kschedx.input.live.cloud_names import cloud_names
-        from kschedx.input.live.read import read_cluster
-        from kschedx.input.live.served_api import LiveApi
-
         default_namespace = needs.namespace or self.namespace or "default"
         with hidden_progress():  # a credentials plugin may prompt
             cluster = self.access.connect()
@@ -139,8 +138,6 @@ class LiveCluster:
             if replica_sets is None:  # otherwise, the answer's requests save their handshakes
                 cluster.close()
         if snapshot.coverage.covered_namespaces:
-            from kschedx.input.live.own_rights import read_rights
-
             find_rights = cache(partial(read_rights, self.access.connect))
             snapshot = replace(snapshot, find_rights=find_rights)
         names = cloud_names(self.access.resolved_context)
@@ -154,8 +151,6 @@ class LiveCluster:
         namespace = needs.history_namespace
         if not namespace or sources.with_files or sources.without or sources.add_nodes:
             return None
-        from kschedx.input.live.replica_sets import ReplicaSetReader
-
         return ReplicaSetReader(cluster, self.access.connect, namespace)
 
     def _follower_for(self, cluster: ClusterConnection) -> Follower | None:
@@ -176,24 +171,18 @@ class LiveCluster:
         # `is_from_api_server` marks a live cluster.
         if not (snapshot.is_from_api_server and snapshot.coverage.is_unasked("PodMetrics")):
             return None
-        from kschedx.input.live.metrics import read_metrics
-
         return partial(read_metrics, self.access.connect)
 
     def config_finder(self, snapshot: Snapshot) -> ConfigFinder | None:
         """Return what asks for ConfigMaps and Secrets; None unless `snapshot` is of the cluster."""
         if not snapshot.is_from_api_server:
             return None
-        from kschedx.input.live.config_objects import ConfigFinder
-
         return ConfigFinder(self.access.connect)
 
     def link_end_reader(self, snapshot: Snapshot) -> LinkEndReader | None:
         """Return what lists the ends of links; None unless `snapshot` is of the cluster."""
 
         def read(cluster: Snapshot, wanted: Sequence[WantedKind]) -> Snapshot:
-            from kschedx.input.live.link_ends import read_link_ends
-
             return read_link_ends(self.access.connect, cluster, wanted)
 
         return read if snapshot.is_from_api_server else None
@@ -211,8 +200,6 @@ class LiveCluster:
         """
         if not options.asks_anything:
             return snapshot
-        from kschedx.cli.sources.asking import with_server_answers
-
         with progress_bar(
             sys.stderr, "asking the server", quiet=display.quiet, in_logs=True
         ) as bar:
@@ -234,8 +221,6 @@ class LiveCluster:
         is_default = options.dry_run is None and not (sources.filenames or is_altered)
         if not (is_default or options.asks_anything):
             return snapshot
-        from kschedx.cli.sources.asking import DefaultDryRun, with_server_answers
-
         may_be_reader = not sources.kubectl.as_
         default = DefaultDryRun(may_be_reader, config_finder) if is_default else None
         bar = progress_bar(
@@ -256,11 +241,6 @@ def add_cluster_options[Report](report: Report, sources: Sources) -> Report:
     options = cluster_options(sources)
     if not options:
         return report
-    from kschedx.advice.edits.edit import Step
-    from kschedx.base.record import replace
-    from kschedx.model.cluster.wording.command_line import CommandLine
-    from kschedx.output.reports.printable import replace_parts
-    from kschedx.rows.row import Label, Row
 
     # Commands appear in the steps of fixes, and in the "Run" and "Check" lines of an answer.
     def add_to_step(step: Step) -> Step:
@@ -325,9 +305,6 @@ class EarlyViewBuilder:
         Raises KschedxError if the scheduler cannot be set up.
         """
         if self._builder is None:
-            from kschedx.answers.question.setup import set_up
-            from kschedx.model.cluster.views.view_builder import ViewBuilder
-
             self._builder = ViewBuilder(
                 set_up(self._scheduler_choice, version).scheduler.accounting
             )
@@ -344,6 +321,4 @@ class EarlyViewBuilder:
         """
         if self._builder is None or not self._builder.has_pods_of(snapshot):
             return None
-        from kschedx.model.cluster.views.cluster_view import ClusterView
-
         return ClusterView(snapshot, *self._builder.build(snapshot))

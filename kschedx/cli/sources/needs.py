@@ -2,12 +2,11 @@
 
 import enum
 from collections.abc import Iterable, Sequence
-from typing import TYPE_CHECKING, NamedTuple
+from typing import NamedTuple
 
 from kschedx.cli.sources.required_input import RequiredInput
-
-if TYPE_CHECKING:
-    from kschedx.input.live.nearby import EventScope
+lazy from kschedx.input.live.nearby import EventScope
+lazy from kschedx.model.snapshot.kinds import OPERATOR_KINDS, find_kind
 
 
 class EventsToRead(enum.Enum):
@@ -59,8 +58,6 @@ class Needs(NamedTuple):
     @property
     def reads_operators(self) -> bool:
         """Whether to list operators' resources, which `why` needs only if one is its target."""
-        from kschedx.model.snapshot.kinds import OPERATOR_KINDS, find_kind
-
         if self.required is RequiredInput.PODS:
             return find_kind((self.target or "").partition("/")[0]) in OPERATOR_KINDS
         return self.operators
@@ -68,8 +65,6 @@ class Needs(NamedTuple):
     @property
     def event_scope(self) -> EventScope | None:
         """The question for which Events and custom owners are read; None if there is none."""
-        from kschedx.input.live.nearby import EventScope
-
         if self.events is EventsToRead.NONE:
             return None
         is_for_all = self.events is EventsToRead.ALL
@@ -78,8 +73,6 @@ class Needs(NamedTuple):
     @property
     def history_namespace(self) -> str | None:
         """The namespace whose ReplicaSets are read first, and others on demand; None for all."""
-        from kschedx.model.snapshot.kinds import find_kind
-
         if self.all_history or not self.target:
             return None
         match self.target.split("/"):
@@ -99,8 +92,6 @@ class Needs(NamedTuple):
         return tuple(dict.fromkeys((*self._namespaces_of_target(default), *self.other_namespaces)))
 
     def _namespaces_of_target(self, default: str) -> tuple[str, ...]:
-        from kschedx.model.snapshot.kinds import find_kind
-
         match (self.target or "").split("/"):
             case [_, namespace, _]:  # KIND/NAMESPACE/NAME
                 return (namespace,)

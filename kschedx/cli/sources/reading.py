@@ -4,8 +4,6 @@ Nearly every command begins with `read_cluster_and_setup`. It returns a `Snapsho
 objects from files or from a live cluster, and a `Setup`, which holds the schedulers and their
 settings. The what-if options `--with FILE` and `--without pod/prod/low` add objects to the snapshot
 or remove some, and `--add-nodes general=2` adds nodes to a pool.
-
-Most imports are inside the functions, so that importing a command stays fast.
 """
 
 import math
@@ -16,7 +14,6 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import ExitStack, contextmanager
 from fractions import Fraction
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 from kschedx.base.errors import EXIT_USAGE, KschedxError, UsageError
 from kschedx.base.words import printable
@@ -30,17 +27,37 @@ from kschedx.cli.sources.required_input import (
     with_required_kinds,
     with_required_nodes,
 )
-
-if TYPE_CHECKING:
-    from kschedx.answers.question.setup import Setup
-    from kschedx.answers.question.what_if_nodes import NodeRequest
-    from kschedx.input.files.sources import OnRead
-    from kschedx.model.api.pod import Pod
-    from kschedx.model.api.release import Release
-    from kschedx.model.snapshot.definition_files import DefinitionFiles
-    from kschedx.model.snapshot.snapshot import Snapshot
-    from kschedx.replay.autoscalers.autoscaler import AutoscalerSettings
-    from kschedx.replay.schedulers.choice import SchedulerChoice
+lazy from kschedx.answers.question.setup import Setup, kube_based_scheduler_names, set_up
+lazy from kschedx.answers.question.what_if_nodes import NodeRequest, with_what_if_nodes
+lazy from kschedx.answers.question.with_without import (
+    changed_objects,
+    simulate_controller_reactions,
+)
+lazy from kschedx.base.record import replace
+lazy from kschedx.base.words import format_count, inflect, join_names
+lazy from kschedx.input.files.limits import DEFAULT_MAX_BYTES
+lazy from kschedx.input.files.load import apply_server_defaults, read_files
+lazy from kschedx.input.files.settings_file import read_value
+lazy from kschedx.input.files.sources import Document, OnRead, load_documents
+lazy from kschedx.model.api.core import ConfigMap
+lazy from kschedx.model.api.optional import VOLCANO_CONFIG_MAP
+lazy from kschedx.model.api.pod import Pod
+lazy from kschedx.model.api.quantity import QuantityError, to_whole_units
+lazy from kschedx.model.api.release import OLDEST_REQUESTABLE_MINOR, Release, parse_release
+lazy from kschedx.model.cluster.scheduling.device_claims import (
+    create_device_claims,
+    release_devices,
+)
+lazy from kschedx.model.cluster.workloads.expendable import with_expendable_classes
+lazy from kschedx.model.snapshot.definition_files import DEFINITION, DefinitionFiles
+lazy from kschedx.model.snapshot.instance_types import read_instance_types
+lazy from kschedx.model.snapshot.kinds import parse_object_name
+lazy from kschedx.model.snapshot.snapshot import Snapshot
+lazy from kschedx.replay.apiserver.with_without import apply_with_without
+lazy from kschedx.replay.autoscalers.autoscaler import AutoscalerSettings
+lazy from kschedx.replay.engine.scheduler import Ability
+lazy from kschedx.replay.schedulers.choice import SchedulerChoice
+lazy from kschedx.replay.schedulers.factory import release_of
 
 
 def read_cluster_and_setup(
@@ -68,13 +85,6 @@ def read_cluster_and_setup(
     Raises:
         KschedxError: An option or the input cannot be used.
     """
-    from kschedx.base.record import replace
-    from kschedx.input.files.load import read_files
-    from kschedx.model.api.pod import Pod
-    from kschedx.model.cluster.workloads.expendable import with_expendable_classes
-    from kschedx.model.snapshot.kinds import parse_object_name
-    from kschedx.replay.apiserver.with_without import apply_with_without
-
     live = live or LiveCluster(sources)
     added_files = _added_files(sources)
     scheduler_choice = _scheduler_choice(sources)
@@ -144,9 +154,6 @@ def read_cluster_and_setup(
 
 def read_definitions(paths: Sequence[str], sources: Sources) -> DefinitionFiles:
     """Read the files of --definitions. Raises KschedxError if a path has no definition."""
-    from kschedx.input.files.sources import load_documents
-    from kschedx.model.snapshot.definition_files import DEFINITION, DefinitionFiles
-
     files: list[tuple[str, bytes]] = []
     for path in paths:
         documents = load_documents(path, max_bytes(sources), manifests=True)
@@ -173,11 +180,6 @@ def apply_what_if_changes(
     default for both. `add_nodes` has values of `--add-nodes`, besides those in `sources`.
     Raises KschedxError if the text or a name cannot be used.
     """
-    from kschedx.input.files.sources import Document
-    from kschedx.model.api.pod import Pod
-    from kschedx.model.snapshot.kinds import parse_object_name
-    from kschedx.replay.apiserver.with_without import apply_with_without
-
     # A text without a `kind` field has no object. The caller may have passed a path or a URL.
     if text and not re.search(r"""\bkind["']?\s*:""", text):
         raise UsageError(
@@ -203,8 +205,6 @@ def _parse_node_requests(texts: Sequence[str]) -> list[NodeRequest]:
     """Parse the values of --add-nodes. Raises UsageError for one that has the wrong form."""
     if not texts:
         return []
-    from kschedx.answers.question.what_if_nodes import NodeRequest
-
     return [request for text in texts for request in NodeRequest.parse_list(text)]
 
 
@@ -214,8 +214,6 @@ def _with_what_if_nodes(
     """Return the snapshot with the nodes of --add-nodes. It must already have its defaults."""
     if not requests:
         return snapshot
-    from kschedx.answers.question.what_if_nodes import with_what_if_nodes
-
     # The size and the taints of a node cannot be copied from pasted text that lacks them.
     require_whole_objects(snapshot)
     return with_what_if_nodes(setup.view_of(snapshot, setup.scheduler), requests).snapshot
@@ -229,16 +227,12 @@ def _simulate_reactions(
     `base` and `what_if` are the cluster before and after --with and --without. `prepared` is
     `what_if` with its defaults, and is returned unchanged if there is nothing to react to.
     """
-    from kschedx.answers.question.with_without import changed_objects, simulate_controller_reactions
-
     changes = changed_objects(base, what_if)
     return simulate_controller_reactions(prepared, changes, setup) if changes else (prepared, setup)
 
 
 def _source_name(sources: Sources, live: LiveCluster, snapshot: Snapshot, server: Release) -> str:
     """Return the context or the files that were read, for the footer of an answer."""
-    from kschedx.base.words import format_count, join_names, printable
-
     paths = sources.filenames or ()
     files = ["standard input" if path == "-" else Path(path).name or path for path in paths]
     name = printable(join_names(files) or live.access.resolved_context.display_name)
@@ -256,8 +250,6 @@ def _source_name(sources: Sources, live: LiveCluster, snapshot: Snapshot, server
 
 def _describe_unread_part(snapshot: Snapshot, *, is_live: bool) -> str:
     """Return the end of the footer for a user without access to the whole cluster; else ""."""
-    from kschedx.base.words import inflect, join_names
-
     namespaces = snapshot.coverage.covered_namespaces
     lacks_nodes = snapshot.coverage.is_unreadable("Node") or snapshot.has_unread_nodes
     unread = ["nodes"] if lacks_nodes else []
@@ -280,15 +272,6 @@ def _apply_defaults_and_set_up(
     `removed` are the pods that --without has removed, whose devices become free. `request` has the
     user's scheduler options.
     """
-    from kschedx.answers.question.setup import kube_based_scheduler_names, set_up
-    from kschedx.base.record import replace
-    from kschedx.input.files.load import apply_server_defaults
-    from kschedx.model.api.core import ConfigMap
-    from kschedx.model.api.optional import VOLCANO_CONFIG_MAP
-    from kschedx.model.api.pod import Pod
-    from kschedx.model.cluster.scheduling.device_claims import create_device_claims, release_devices
-    from kschedx.replay.schedulers.factory import release_of
-
     snapshot = release_devices(removed, snapshot)
     snapshot = apply_server_defaults(snapshot, release_of(request, snapshot.version))
     snapshot = create_device_claims(snapshot.unstored_objects(Pod).values(), snapshot)
@@ -336,9 +319,6 @@ def _is_pipe(path: str) -> bool:
 
 
 def _autoscaler_settings(options: AutoscalerOptions) -> AutoscalerSettings:
-    from kschedx.model.snapshot.instance_types import read_instance_types
-    from kschedx.replay.autoscalers.autoscaler import AutoscalerSettings
-
     path = options.instance_types
     return AutoscalerSettings(
         ignored=options.no_autoscaler,
@@ -360,9 +340,6 @@ def parse_seconds_option(option: str, value: float) -> Fraction | int:
 
 def max_bytes(sources: Sources) -> int:
     """Return the maximum size of unpacked input. Raises UsageError if --max-size is invalid."""
-    from kschedx.input.files.limits import DEFAULT_MAX_BYTES
-    from kschedx.model.api.quantity import QuantityError, to_whole_units
-
     if sources.max_size is None:
         return DEFAULT_MAX_BYTES
     try:
@@ -402,15 +379,11 @@ def _refuse_cluster_options(sources: Sources, other_option: str) -> None:
 
 def release_from_options(sources: Sources) -> Release:
     """Return the release of Kubernetes that the options select if no cluster is read."""
-    from kschedx.replay.schedulers.factory import release_of
-
     return release_of(_scheduler_choice(sources), None)
 
 
 def release_of_cluster(sources: Sources, live: LiveCluster) -> Release:
     """Return the release of Kubernetes of a live cluster, without reading its objects."""
-    from kschedx.answers.question.setup import set_up
-
     return set_up(_scheduler_choice(sources), live.version()).server_release
 
 
@@ -426,9 +399,6 @@ def _scheduler_choice(sources: Sources) -> SchedulerChoice:
 
     Raises KschedxError if a setting is invalid or not supported.
     """
-    from kschedx.model.api.release import OLDEST_REQUESTABLE_MINOR, parse_release
-    from kschedx.replay.schedulers.choice import SchedulerChoice
-
     gates = parse_feature_gates(sources.feature_gates or ())
     if sources.k8s_version is not None:
         try:
@@ -439,8 +409,6 @@ def _scheduler_choice(sources: Sources) -> SchedulerChoice:
     path = sources.scheduler_config
     configuration = None
     if path is not None:
-        from kschedx.input.files.settings_file import read_value
-
         configuration = read_value(path, unique_keys=True)
     return SchedulerChoice(sources.scheduler, sources.k8s_version, gates, configuration, path or "")
 
@@ -463,8 +431,6 @@ def _print_details(snapshot: Snapshot, setup: Setup) -> None:
     print(f"read: {objects}; Kubernetes version {printable(version)}", file=sys.stderr)  # noqa: T201
     if unreadable_kinds := ", ".join(snapshot.coverage.unreadable):
         print(f"not read: {printable(unreadable_kinds)}", file=sys.stderr)  # noqa: T201
-    from kschedx.replay.engine.scheduler import Ability  # --help must not load the replay
-
     replayed = setup.scheduler.name
     if "PodGroup" in counts and (batch := setup.scheduler_with(Ability.BATCH)).name != replayed:
         replayed = f"{batch.name} for its gangs, and {replayed} for other pods"

@@ -1,18 +1,21 @@
 """What a command needs of a cluster, and the errors for an input that lacks it.
 
 A drain needs all nodes and pods. A change of a workload can do with one namespace, and `why` even
-with pasted text. Most imports are inside the functions, so that importing a command stays fast.
+with pasted text.
 """
 
 import enum
-from typing import TYPE_CHECKING
 
 from kschedx.base.errors import RIGHTS_HINT, KschedxError
 from kschedx.cli.arguments.options import Sources
-
-if TYPE_CHECKING:
-    from kschedx.model.api.meta import Object
-    from kschedx.model.snapshot.snapshot import Snapshot
+lazy from kschedx.answers.question.assumed_nodes import shows_namespace, with_assumed_nodes
+lazy from kschedx.input.files.gaps import as_dump_of_namespaces
+lazy from kschedx.model.api.meta import Object
+lazy from kschedx.model.api.node import Node
+lazy from kschedx.model.api.pod import Pod
+lazy from kschedx.model.cluster.status.missing_facts import require_whole_cluster
+lazy from kschedx.model.cluster.workloads.missing_owners import with_implied_replica_sets
+lazy from kschedx.model.snapshot.snapshot import Snapshot
 
 
 class RequiredInput(enum.Enum):
@@ -32,9 +35,6 @@ class RequiredInput(enum.Enum):
 
 def required_kinds(need: RequiredInput) -> tuple[type[Object], ...]:
     """Return the kinds that must be readable, in the whole cluster or in a namespace."""
-    from kschedx.model.api.node import Node
-    from kschedx.model.api.pod import Pod
-
     return {
         RequiredInput.NOTHING: (),
         RequiredInput.PODS: (Pod,),
@@ -57,12 +57,7 @@ def _with_nodes_for_change(snapshot: Snapshot, sources: Sources) -> Snapshot:
 
     Raises KschedxError if it has neither nodes nor the pods of a namespace.
     """
-    from kschedx.model.api.node import Node
-
     if not snapshot.all(Node):
-        from kschedx.answers.question.assumed_nodes import shows_namespace, with_assumed_nodes
-        from kschedx.input.files.gaps import as_dump_of_namespaces
-
         if sources.filenames and shows_namespace(snapshot):
             snapshot = as_dump_of_namespaces(snapshot)
         snapshot = with_assumed_nodes(snapshot)
@@ -76,9 +71,6 @@ def require_nodes(snapshot: Snapshot, sources: Sources) -> None:
 
     A cluster that really has no nodes is not an error.
     """
-    from kschedx.model.api.node import Node
-    from kschedx.model.cluster.status.missing_facts import require_whole_cluster
-
     _require_kinds(snapshot, RequiredInput.REPLAY)
     require_whole_cluster(snapshot)
     if not snapshot.all(Node) and not snapshot.was_read(Node):
@@ -121,8 +113,6 @@ def _require_kinds(snapshot: Snapshot, need: RequiredInput) -> None:
 
 def with_required_kinds(snapshot: Snapshot, need: RequiredInput) -> Snapshot:
     """Check that the needed kinds were read. For a replay, infer the missing ReplicaSets."""
-    from kschedx.model.cluster.workloads.missing_owners import with_implied_replica_sets
-
     _require_kinds(snapshot, need)
     is_replayed = need in (RequiredInput.CHANGE, RequiredInput.REPLAY)
     return with_implied_replica_sets(snapshot) if is_replayed else snapshot

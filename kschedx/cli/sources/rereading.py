@@ -8,7 +8,6 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
 from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 from kschedx.base.errors import KschedxError, UsageError
 from kschedx.cli import garbage_collection
@@ -16,11 +15,11 @@ from kschedx.cli.arguments.options import AutoscalerOptions, Display, ServerQuer
 from kschedx.cli.sources.live_cluster import LiveCluster
 from kschedx.cli.sources.needs import Needs
 from kschedx.cli.sources.reading import read_cluster_and_setup
-
-if TYPE_CHECKING:
-    from kschedx.answers.question.setup import Setup
-    from kschedx.model.snapshot.snapshot import Snapshot
-    from kschedx.replay.apiserver.write import Write
+lazy from kschedx.answers.question.setup import Setup
+lazy from kschedx.input.live.follower import Follower
+lazy from kschedx.input.live.watches import Watches
+lazy from kschedx.model.snapshot.snapshot import Snapshot
+lazy from kschedx.replay.apiserver.write import Write
 
 _FileState = tuple[str, int, int]
 """A file's path, modification time in nanoseconds, and size."""
@@ -49,9 +48,6 @@ class Rereader:
         self._autoscaler = autoscaler
         self._cluster = LiveCluster(sources)
         if self.is_live:
-            from kschedx.input.live.follower import Follower
-            from kschedx.input.live.watches import Watches
-
             self._cluster.follower = Follower(partial(Watches, self._cluster.access.connect))
         self._asking = asking or ServerQueryOptions()
         # Load the kubeconfig now, so that a later `kubectl config use-context` does not switch the

@@ -5,21 +5,21 @@ needs to know which objects they would apply. The script's parser calls the meth
 `ScriptPrograms` for that. The code for each program is imported only if a script uses the program.
 """
 
-from __future__ import annotations
-
 import sys
 from functools import cached_property
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from kschedx.cli.arguments.kubectl_options import KubectlOptions
 from kschedx.cli.arguments.options import Sources
 from kschedx.cli.printing.progress import progress_bar
-
-if TYPE_CHECKING:
-    from kschedx.changes.deploy.helm.reader import HelmReader
-    from kschedx.changes.deploy.kubectl.reader import Script
-    from kschedx.changes.deploy.shell import Line
-    from kschedx.input.repository.workstation import Workstation
+lazy from kschedx.changes.deploy.errors import UnreadableError
+lazy from kschedx.changes.deploy.helm.reader import HelmReader
+lazy from kschedx.changes.deploy.kubectl.reader import Script
+lazy from kschedx.changes.deploy.shell import Line
+lazy from kschedx.input.live.kuberc import command_defaults
+lazy from kschedx.input.repository.problems import NotRenderedError
+lazy from kschedx.input.repository.workstation import Workstation
+lazy from kschedx.model.api.release import DEFAULT_MINOR, parse_release
 
 
 class ScriptPrograms:
@@ -37,14 +37,10 @@ class ScriptPrograms:
     @cached_property
     def _workstation(self) -> Workstation:
         """The access to the user's files, and to the installed helm and kustomize."""
-        from kschedx.input.repository.workstation import Workstation
-
         return Workstation(may_download=self._may_download)
 
     @cached_property
     def _helm_reader(self) -> HelmReader:
-        from kschedx.changes.deploy.helm.reader import HelmReader
-
         return HelmReader(self._workstation)
 
     def read_helm_line(self, line: Line) -> Script:
@@ -68,16 +64,10 @@ class ScriptPrograms:
 
     @cached_property
     def _kubectl_defaults(self) -> dict[str, dict[str, str]]:
-        from kschedx.input.live.kuberc import command_defaults
-
         return command_defaults(self._sources.kubectl.kuberc or "")
 
     def build_kustomization(self, folder: str) -> list[dict[str, Any]]:
         """Return the objects that kustomize builds from a folder. Raises UnreadableError."""
-        from kschedx.changes.deploy.errors import UnreadableError
-        from kschedx.input.repository.problems import NotRenderedError
-        from kschedx.model.api.release import DEFAULT_MINOR, parse_release
-
         try:
             with progress_bar(sys.stderr, "rendering", quiet=self._quiet):
                 return self._workstation.kustomization(folder, parse_release(f"1.{DEFAULT_MINOR}"))

@@ -72,7 +72,7 @@ _DECLINING_REASONS: Final = ("NotTriggerScaleUp", "FailedScheduling")
 """The reasons of the events with which Cluster Autoscaler and Karpenter decline to add a node."""
 _KARPENTER_REASONS: Final = (NOMINATED, "FailedScheduling", NO_CAPACITY)
 """The reasons of Karpenter's events. All other reasons above are Cluster Autoscaler's."""
-_OBSTACLES: Final = {
+_OBSTACLES: Final = frozendict() | {
     Meaning.QUOTA: Obstacle.QUOTA,
     Meaning.OUT_OF_STOCK: Obstacle.NO_MACHINE,
     Meaning.NO_IP_ADDRESS: Obstacle.FAULT,
@@ -83,7 +83,7 @@ _OBSTACLES: Final = {
 }
 """The obstacle that each known phrase in an event stands for. The first match decides."""
 
-MISMATCHES: Final = {
+MISMATCHES: Final = frozendict() | {
     Meaning.VOLUME_MISMATCH: "volume",
     Meaning.SELECTOR_MISMATCH: "node selector",
     Meaning.TAINT_MISMATCH: "tolerations",

@@ -70,7 +70,7 @@ def _backoff_wording(cause: str) -> Callable[..., str]:
 _IGNORES_EXPENDABLE: Final = f"it ignores pods with a priority below {EXPENDABLE_PRIORITY_CUTOFF}"
 _SO_NEW_NODE_IS_UNKNOWN: Final = ", so the labels, taints and size of a new one are not known"
 _LIMIT_AND_USAGE: Final = "limits.{resource} is {limit} with {used} in use, and the smallest type"
-_WORDS: Final[Mapping[Why, str | Callable[..., str]]] = {
+_WORDS: Final[Mapping[Why, str | Callable[..., str]]] = frozendict() | {
     Why.QUOTED: "{text}",
     Why.CAUSE: _describe_cause,
     Why.DAEMON_POD: "it leaves pods of DaemonSets and static pods alone",

@@ -33,7 +33,7 @@ from kschedx.replay.engine.causes import claims, neighbours, placement, room
 from kschedx.replay.engine.causes.cause import Cause
 from kschedx.rows.row import Label, Row
 
-_BACKOFF_WORDS: Final = {
+_BACKOFF_WORDS: Final = frozendict() | {
     Why.BACKOFF_FOR_QUOTA: "after a failed scale-up",
     Why.BACKOFF_FOR_STOCK: "after a failed scale-up",
     Why.BACKOFF_FOR_FAULT: "after the cloud refused it a node",

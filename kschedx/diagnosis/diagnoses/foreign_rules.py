@@ -6,8 +6,6 @@ that the pod has lost, such as a toleration. This module matches the differences
 for which the replayed scheduler rejects each node, and keeps those that matter.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from itertools import chain
 

@@ -2,15 +2,14 @@
 
 A diagnosis is a class that recognizes one problem, such as a missing claim, in the evidence about a
 pod. `diagnose` returns the first one that applies, so specific diagnoses come before general ones.
-To keep the program's start fast, many are listed by name, and are imported only if a cheap test
-shows that they may apply. For example, `_for_storage(...)` needs a pod with storage.
+To keep the program's start fast, many are in a lambda, so that their modules are imported only if a
+cheap test shows that they may apply. For example, `_for_storage(...)` needs a pod with storage.
 """
 
 from collections.abc import Callable, Iterable, Iterator
-from functools import cache
+from functools import cache, partial
 from typing import Final
 
-from kschedx.base.deferred import Deferred
 from kschedx.base.record import Record
 from kschedx.diagnosis.diagnoses import fallback, waiting
 from kschedx.diagnosis.diagnoses.capacity import (
@@ -34,23 +33,34 @@ from kschedx.model.api.optional import DEVICE_CLASS
 from kschedx.model.api.pod import Volume
 from kschedx.replay.engine.causes import neighbours
 from kschedx.replay.engine.causes.room import HostPortTaken
+lazy from kschedx.diagnosis.diagnoses.devices import claims, shortage
+lazy from kschedx.diagnosis.diagnoses.kubelet import containers, no_error, sandbox
+lazy from kschedx.diagnosis.diagnoses.neighbours import affinity, anti_affinity, spread
+lazy from kschedx.diagnosis.diagnoses.scheduler import not_replayed, volcano
+lazy from kschedx.diagnosis.diagnoses.storage import (
+    classes,
+    confined,
+    in_use,
+    limits,
+    provisioners,
+    unreachable,
+    unusable_claims,
+)
+lazy from kschedx.diagnosis.diagnoses.workloads.table import WORKLOAD_DIAGNOSES
 
 
 class _LazyDiagnosis(Record):
     """A diagnosis whose module is imported only for the pods to which it may apply."""
 
-    kind: Deferred[type[Diagnosis]]
     may_apply: Callable[[Evidence], bool]
+    kind: Callable[[], type[Diagnosis]]
 
 
 def _lazy_entries(
-    may_apply: Callable[[Evidence], bool], folder: str
-) -> Callable[[str], _LazyDiagnosis]:
-    """Return a function that makes a table entry from a name such as "in_use.VolumeInUse".
-
-    The name is relative to the subpackage `folder`. The entry counts only if `may_apply` is true.
-    """
-    return lambda name: _LazyDiagnosis(Deferred(f"{__package__}.{folder}.{name}"), may_apply)
+    may_apply: Callable[[Evidence], bool],
+) -> Callable[[Callable[[], type[Diagnosis]]], _LazyDiagnosis]:
+    """Return a function that makes table entries, which count only if `may_apply` is true."""
+    return partial(_LazyDiagnosis, may_apply)
 
 
 def _asks_for_devices(evidence: Evidence) -> bool:
@@ -79,76 +89,76 @@ def _conflicts_with_other_pods(evidence: Evidence) -> bool:
     )
 
 
-_for_devices = _lazy_entries(_asks_for_devices, "devices")
-_for_storage = _lazy_entries(_has_storage, "storage")
-_for_storage_on_node = _lazy_entries(lambda evidence: bool(evidence.pod.spec.node_name), "storage")
-_for_neighbours = _lazy_entries(_conflicts_with_other_pods, "neighbours")
-_for_placed = _lazy_entries(lambda evidence: evidence.placement is not None, "kubelet")
-_for_volcano = _lazy_entries(lambda evidence: evidence.attempt.batch is not None, "scheduler")
+_for_devices = _lazy_entries(_asks_for_devices)
+_for_storage = _lazy_entries(_has_storage)
+_for_storage_on_node = _lazy_entries(lambda evidence: bool(evidence.pod.spec.node_name))
+_for_neighbours = _lazy_entries(_conflicts_with_other_pods)
+_for_placed = _lazy_entries(lambda evidence: evidence.placement is not None)
+_for_volcano = _lazy_entries(lambda evidence: evidence.attempt.batch is not None)
 # These are for an input that lacks the nodes, or fields that a replay of the scheduler needs.
 _for_incomplete_input = _lazy_entries(
-    lambda evidence: not evidence.was_replayed or bool(evidence.input_gap), "scheduler"
+    lambda evidence: not evidence.was_replayed or bool(evidence.input_gap)
 )
 
 DIAGNOSES: Final[tuple[type[Diagnosis] | _LazyDiagnosis, ...]] = (
-    _for_incomplete_input("not_replayed.FieldsNotRead"),
+    _for_incomplete_input(lambda: not_replayed.FieldsNotRead),
     # The pod has a node, has ended or is being deleted.
     not_pending.RejectedByKubelet,
     not_pending.Finished,
     not_pending.OnDeadNode,
     not_pending.BeingDeleted,
-    _for_placed("no_error.OwnNodeDown"),
-    _for_storage("in_use.VolumeElsewhere"),
-    _for_storage_on_node("unusable_claims.ClaimNeedsScheduler"),
-    _for_placed("containers.WrongPlatform"),
-    _for_placed("containers.ImageNotPulled"),
-    _for_placed("containers.MissingConfiguration"),
-    _for_placed("containers.MemoryLimitTooLow"),
-    _for_placed("containers.InitContainerUnfinished"),
-    _for_placed("containers.ContainerNotCreated"),
-    _for_placed("sandbox.VolumeNotMounted"),
-    _for_placed("sandbox.NoIpAddress"),
-    _for_placed("sandbox.SandboxNotCreated"),
-    _for_placed("no_error.Starting"),
-    _for_placed("no_error.KubeletSilent"),
-    _for_placed("no_error.NotStarted"),
+    _for_placed(lambda: no_error.OwnNodeDown),
+    _for_storage(lambda: in_use.VolumeElsewhere),
+    _for_storage_on_node(lambda: unusable_claims.ClaimNeedsScheduler),
+    _for_placed(lambda: containers.WrongPlatform),
+    _for_placed(lambda: containers.ImageNotPulled),
+    _for_placed(lambda: containers.MissingConfiguration),
+    _for_placed(lambda: containers.MemoryLimitTooLow),
+    _for_placed(lambda: containers.InitContainerUnfinished),
+    _for_placed(lambda: containers.ContainerNotCreated),
+    _for_placed(lambda: sandbox.VolumeNotMounted),
+    _for_placed(lambda: sandbox.NoIpAddress),
+    _for_placed(lambda: sandbox.SandboxNotCreated),
+    _for_placed(lambda: no_error.Starting),
+    _for_placed(lambda: no_error.KubeletSilent),
+    _for_placed(lambda: no_error.NotStarted),
     not_pending.NoLongerFits,
     not_pending.HasANode,
     # What a provisioner has reported counts even if the replay cannot decide.
-    _for_storage("provisioners.ProvisioningFailed"),
+    _for_storage(lambda: provisioners.ProvisioningFailed),
     # The scheduler does not try the pod, or the replay cannot decide.
-    _for_incomplete_input("not_replayed.NodesNotRead"),
+    _for_incomplete_input(lambda: not_replayed.NodesNotRead),
     other_schedulers.FargateRefuses,
     other_schedulers.OtherScheduler,
     other_schedulers.UnknownScheduler,
     held_back.Gated,
     held_back.GangIncomplete,
     undecided.KindsNotRead,
-    _for_volcano("volcano.GangWaits"),
+    _for_volcano(lambda: volcano.GangWaits),
     # A claim has no usable volume.
-    _for_storage("unusable_claims.ClaimMissing"),
-    _for_storage("unusable_claims.ClaimTerminating"),
-    _for_storage("unusable_claims.ForeignClaim"),
-    _for_storage("unusable_claims.VolumeLost"),
-    _for_storage("classes.NoDefaultClass"),
-    _for_storage("classes.ClassMissing"),
-    _for_storage("classes.NoMatchingVolume"),
-    _for_storage("provisioners.ProvisionerAbsent"),
-    _for_storage("provisioners.VolumeNotCreated"),
-    _for_storage("unreachable.ClaimTiedToNode"),
-    _for_storage("unreachable.VolumeNodeGone"),
-    _for_storage("unreachable.VolumeUnreachable"),
-    _for_storage("unreachable.VolumeLabelConflict"),
-    _for_storage("unreachable.VolumesApart"),
-    _for_storage("limits.CapacityNotPublished"),
-    _for_storage("in_use.VolumeInUse"),
+    _for_storage(lambda: unusable_claims.ClaimMissing),
+    _for_storage(lambda: unusable_claims.ClaimTerminating),
+    _for_storage(lambda: unusable_claims.ForeignClaim),
+    _for_storage(lambda: unusable_claims.VolumeLost),
+    _for_storage(lambda: classes.NoDefaultClass),
+    _for_storage(lambda: classes.ClassMissing),
+    _for_storage(lambda: classes.NoMatchingVolume),
+    _for_storage(lambda: provisioners.ProvisionerAbsent),
+    _for_storage(lambda: provisioners.VolumeNotCreated),
+    _for_storage(lambda: unreachable.ClaimTiedToNode),
+    _for_storage(lambda: unreachable.VolumeNodeGone),
+    _for_storage(lambda: unreachable.VolumeUnreachable),
+    _for_storage(lambda: unreachable.VolumeLabelConflict),
+    _for_storage(lambda: unreachable.VolumesApart),
+    _for_storage(lambda: limits.CapacityNotPublished),
+    _for_storage(lambda: in_use.VolumeInUse),
     # A device claim is not usable.
-    _for_devices("claims.DeviceClaimNotCreated"),
-    _for_devices("claims.DeviceClassMissing"),
-    _for_devices("claims.DeviceSelectorFails"),
-    _for_devices("claims.DevicesOutOfReach"),
-    _for_devices("claims.DeviceClaimUnusable"),
-    _for_devices("claims.DeviceClaimFull"),
+    _for_devices(lambda: claims.DeviceClaimNotCreated),
+    _for_devices(lambda: claims.DeviceClassMissing),
+    _for_devices(lambda: claims.DeviceSelectorFails),
+    _for_devices(lambda: claims.DevicesOutOfReach),
+    _for_devices(lambda: claims.DeviceClaimUnusable),
+    _for_devices(lambda: claims.DeviceClaimFull),
     # The attempt fails or is undecided, or the pod fits a node.
     undecided.SchedulerError,
     held_back.GangNotChecked,
@@ -164,23 +174,23 @@ DIAGNOSES: Final[tuple[type[Diagnosis] | _LazyDiagnosis, ...]] = (
     waiting.WaitsForTermination,
     waiting.NominationOutdated,
     # A volume ties the pod to nodes that reject it.
-    _for_storage("confined.VolumeOnNode"),
-    _for_storage("confined.VolumeInZone"),
-    _for_storage("classes.ClassTopology"),
-    _for_storage("limits.DriverNotOnNode"),
-    _for_storage("limits.StorageFull"),
-    _for_storage("limits.VolumeLimit"),
+    _for_storage(lambda: confined.VolumeOnNode),
+    _for_storage(lambda: confined.VolumeInZone),
+    _for_storage(lambda: classes.ClassTopology),
+    _for_storage(lambda: limits.DriverNotOnNode),
+    _for_storage(lambda: limits.StorageFull),
+    _for_storage(lambda: limits.VolumeLimit),
     # The pod's rules about other pods exclude the nodes that are left.
-    _for_neighbours("spread.TopologyLabelMissing"),
-    _for_neighbours("affinity.PartnerPending"),
-    _for_neighbours("affinity.NoPartner"),
-    _for_neighbours("affinity.PartnerMisplaced"),
-    _for_neighbours("spread.TooFewDomains"),
-    _for_neighbours("spread.SpreadBlocked"),
-    _for_neighbours("anti_affinity.MoreReplicasThanDomains"),
-    _for_neighbours("anti_affinity.KeptApart"),
-    _for_neighbours("anti_affinity.Repelled"),
-    _for_neighbours("anti_affinity.HostPortInUse"),
+    _for_neighbours(lambda: spread.TopologyLabelMissing),
+    _for_neighbours(lambda: affinity.PartnerPending),
+    _for_neighbours(lambda: affinity.NoPartner),
+    _for_neighbours(lambda: affinity.PartnerMisplaced),
+    _for_neighbours(lambda: spread.TooFewDomains),
+    _for_neighbours(lambda: spread.SpreadBlocked),
+    _for_neighbours(lambda: anti_affinity.MoreReplicasThanDomains),
+    _for_neighbours(lambda: anti_affinity.KeptApart),
+    _for_neighbours(lambda: anti_affinity.Repelled),
+    _for_neighbours(lambda: anti_affinity.HostPortInUse),
     # Labels, taints or the state of the nodes exclude them.
     labels.NoNodes,
     labels.NamedNodeMissing,
@@ -199,9 +209,9 @@ DIAGNOSES: Final[tuple[type[Diagnosis] | _LazyDiagnosis, ...]] = (
     unavailable.CordonedNodes,
     unavailable.LeavingNodes,
     # The nodes lack devices.
-    _for_devices("shortage.NoDevicesPublished"),
-    _for_devices("shortage.DevicesInUse"),
-    _for_devices("shortage.UnsuitableDevices"),
+    _for_devices(lambda: shortage.NoDevicesPublished),
+    _for_devices(lambda: shortage.DevicesInUse),
+    _for_devices(lambda: shortage.UnsuitableDevices),
     # The nodes lack capacity.
     not_offered.DevicesUnhealthy,
     large_request.RequestRaised,
@@ -240,7 +250,7 @@ def pod_diagnoses(evidence: Evidence | None = None) -> Iterator[type[Diagnosis]]
         if not isinstance(entry, _LazyDiagnosis):
             yield entry
         elif passes(entry.may_apply):
-            yield entry.kind.value  # this imports the module
+            yield entry.kind()  # this imports the module
 
 
 def _diagnoses_to_try(evidence: Evidence) -> Iterable[type[Diagnosis]]:
@@ -250,6 +260,4 @@ def _diagnoses_to_try(evidence: Evidence) -> Iterable[type[Diagnosis]]:
         return (labels.NoMatchingNode,)
     if evidence.subject is None:  # the question is about the pod, not a workload or other object
         return pod_diagnoses(evidence)
-    from kschedx.diagnosis.diagnoses.workloads.table import WORKLOAD_DIAGNOSES
-
     return WORKLOAD_DIAGNOSES

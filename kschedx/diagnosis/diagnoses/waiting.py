@@ -51,6 +51,7 @@ from kschedx.replay.engine.causes.optional import TOO_FEW_DEVICES
 from kschedx.replay.engine.causes.room import InsufficientResource, TooManyPods
 from kschedx.rows.row import Label, Row
 from kschedx.rows.workloads import max_unavailable_row
+lazy from kschedx.diagnosis.diagnoses.neighbours.spread import empty_tainted_nodes
 
 
 class RolloutStuck(Diagnosis):
@@ -267,8 +268,6 @@ class RolloutStuck(Diagnosis):
 
 def _spread_clause(cause: neighbours.SkewTooLarge, old_pods: str, evidence: Evidence) -> str:
     """Say that a spread rule counts the `old_pods`, and tainted nodes if they add to the skew."""
-    from kschedx.diagnosis.diagnoses.neighbours.spread import empty_tainted_nodes
-
     tainted = empty_tainted_nodes(cause, evidence)
     if not tainted:
         return f"its spread rule also counts {old_pods}"

@@ -6,11 +6,9 @@ guesses, which the caller tests by replaying the scheduler. `claims_to_give_up` 
 the replacements of the deleted pods would still get nodes.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from itertools import product
-from typing import TYPE_CHECKING, Any, Final, NamedTuple
+from typing import Any, Final, NamedTuple
 
 from kschedx.base.deferred import ByClass, entry_for_class
 from kschedx.base.errors import KschedxError
@@ -70,10 +68,8 @@ from kschedx.replay.engine.causes.room import (
 )
 from kschedx.replay.engine.scheduler import Scheduler
 from kschedx.replay.simulate.placing import find_fitting_node
-
-if TYPE_CHECKING:
-    from kschedx.replay.engine.causes.devices import NoDevices
-
+lazy from kschedx.replay.engine.causes.device_findings import InUse
+lazy from kschedx.replay.engine.causes.devices import NoDevices
 
 _MAX_DELETED_PODS: Final = 3
 """The most pods to delete for one cause, and the most single pods to propose for a resource."""
@@ -308,8 +304,6 @@ def _device_deletions(cause: NoDevices, rejection: PodAndRejectingNode) -> Itera
     if cause.stopped_at is not None or len(cause.unmet_requests) != 1:
         return
     request = cause.unmet_requests[0]
-    from kschedx.replay.engine.causes.device_findings import InUse
-
     # For each group of devices in use: the pods that hold it, and its number of devices.
     held_devices: list[tuple[set[str], int]] = []
     for group in request.groups:
@@ -327,26 +321,29 @@ def _device_deletions(cause: NoDevices, rejection: PodAndRejectingNode) -> Itera
     yield from _deletions_that_free(rejection, count_freed, request.missing_count)
 
 
-_PROPOSER_BY_CAUSE: Final[ByClass[Callable[[Any, PodAndRejectingNode], Iterable[Deletion]]]] = {
-    InsufficientResource: _resource_deletions,
-    TooManyPods: lambda cause, rejection: _deletions_that_free(
-        rejection, freed=len, needed=cause.pods + 1 - cause.allocatable
-    ),
-    HostPortTaken: _host_port_deletions,
-    VolumeLimitReached: _volume_limit_deletions,
-    ClaimInUse: lambda cause, rejection: _delete_only_conflict(
-        cause.pods, len(cause.pods), rejection
-    ),
-    DiskInUse: lambda cause, rejection: _delete_only_conflict((cause.pod,), 1, rejection),
-    NO_DEVICES: _device_deletions,
-    SkewTooLarge: _skew_deletions,
-    PodAntiAffinityConflict: lambda cause, rejection: _delete_only_conflict(
-        (cause.pod,), cause.count, rejection
-    ),
-    RepelledByPod: lambda cause, rejection: _delete_only_conflict(
-        (cause.pod,), cause.count, rejection
-    ),
-}
+_PROPOSER_BY_CAUSE: Final[ByClass[Callable[[Any, PodAndRejectingNode], Iterable[Deletion]]]] = (
+    frozendict()
+    | {
+        InsufficientResource: _resource_deletions,
+        TooManyPods: lambda cause, rejection: _deletions_that_free(
+            rejection, freed=len, needed=cause.pods + 1 - cause.allocatable
+        ),
+        HostPortTaken: _host_port_deletions,
+        VolumeLimitReached: _volume_limit_deletions,
+        ClaimInUse: lambda cause, rejection: _delete_only_conflict(
+            cause.pods, len(cause.pods), rejection
+        ),
+        DiskInUse: lambda cause, rejection: _delete_only_conflict((cause.pod,), 1, rejection),
+        NO_DEVICES: _device_deletions,
+        SkewTooLarge: _skew_deletions,
+        PodAntiAffinityConflict: lambda cause, rejection: _delete_only_conflict(
+            (cause.pod,), cause.count, rejection
+        ),
+        RepelledByPod: lambda cause, rejection: _delete_only_conflict(
+            (cause.pod,), cause.count, rejection
+        ),
+    }
+)
 """The function that proposes deletions for each type of cause. Other causes get no proposals."""
 
 

@@ -8,8 +8,6 @@ best nodes that fit. Its `pre_enqueue_rejection` is set if the scheduler does no
 with a gate, and its `prefilter_rejection` if it rejects the pod before any node is checked.
 """
 
-from __future__ import annotations
-
 import enum
 from collections import Counter
 from collections.abc import Callable, Iterator, Mapping

@@ -73,7 +73,7 @@ def waiting_outlook(event: str) -> Outlook:
     return Outlook(Trend.WAITS, event)
 
 
-_RETRY_OUTLOOKS: Final[Mapping[Obstacle | None, Outlook]] = {
+_RETRY_OUTLOOKS: Final[Mapping[Obstacle | None, Outlook]] = frozendict() | {
     Obstacle.NO_MACHINE: waiting_outlook("the cloud has capacity again"),
     Obstacle.NOT_READY: waiting_outlook("the pool is ready again"),
 }

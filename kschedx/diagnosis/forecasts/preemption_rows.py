@@ -47,7 +47,7 @@ from kschedx.rows.naming import Naming
 from kschedx.rows.row import Label, Row
 
 _KEEPS_DEVICES: Final = "the scheduler never takes devices from running pods"
-_FATE_PREDICATES: Final = {
+_FATE_PREDICATES: Final = frozendict() | {
     Fate.NOT_RECREATED: ("has no controller to bring it back", "have no controller"),
     Fate.NO_NODE: ("then fits no node", "then fit no node"),
     Fate.PREEMPTS: ("then preempts in turn", "then preempt in turn"),

@@ -5,17 +5,13 @@ mentions preemption, and offers a higher priority as a fix, only if the pod has 
 go first. An example is a database pod whose volume ties it to one node.
 """
 
-from typing import TYPE_CHECKING
-
 from kschedx.diagnosis.evidence import Evidence
 from kschedx.model.api.pod import Pod
 from kschedx.model.cluster.storage.claims import bound_volumes, volume_node_affinity
 from kschedx.model.cluster.views.cluster_view import ClusterView
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.model.snapshot.unknown_fields import PRIORITY
-
-if TYPE_CHECKING:
-    from kschedx.diagnosis.history.culprit import Culprit
+lazy from kschedx.diagnosis.history.culprit import Culprit
 
 
 def deserves_priority(

@@ -5,11 +5,8 @@ The simulation runs the controllers, the scheduler and any autoscaler until noth
 will fix itself.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from functools import cached_property
-from typing import TYPE_CHECKING
 
 from kschedx.base.record import replace
 from kschedx.base.work import Allowance, SearchKind
@@ -36,9 +33,7 @@ from kschedx.replay.simulate.experiment import (
 )
 from kschedx.replay.simulate.outcome import Outcome
 from kschedx.replay.simulate.world import World
-
-if TYPE_CHECKING:
-    from kschedx.replay.simulate.waiting_forecast import WaitingForecast
+lazy from kschedx.replay.simulate.waiting_forecast import WaitingForecast, forecast_waiting
 
 
 class WaitingSimulations:
@@ -91,8 +86,6 @@ class WaitingSimulations:
         return self._forecast(owner) if is_workload else None
 
     def _forecast(self, owner: Owner) -> WaitingForecast | None:
-        from kschedx.replay.simulate.waiting_forecast import forecast_waiting
-
         snapshot = self.cluster.snapshot
         if (
             owner in self._forecast_by_owner

@@ -9,9 +9,11 @@ alone, and a suspect `is_own_workload` if it is a change of the very workload th
 explained.
 """
 
+from __future__ import annotations
+
 from collections.abc import Iterator, Sequence
 from itertools import islice, zip_longest
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from kschedx.base.record import Record, replace
 from kschedx.base.words import inflect, join_all
@@ -39,9 +41,7 @@ from kschedx.model.cluster.workloads.ownership import (
 )
 from kschedx.model.cluster.workloads.workload_progress import active_pods, outdated_pod_keys
 from kschedx.rows.row import Label, Row
-
-if TYPE_CHECKING:
-    from kschedx.model.cluster.workloads.template_parts import TemplatePart
+lazy from kschedx.model.cluster.workloads.template_parts import TemplatePart
 
 MAX_CHANGES: Final = 3
 """A culprit has at most this many changes, whether undoing one is enough or all are needed."""

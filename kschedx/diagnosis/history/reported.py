@@ -52,7 +52,7 @@ from kschedx.model.ecosystem.scheduler_advice import (
 from kschedx.model.snapshot.admission.admit import Admission
 from kschedx.model.snapshot.admission.pod_security import SecurityLevel, traits_of, violations_in
 
-_RULES_BY_REASON: Final = {
+_RULES_BY_REASON: Final = frozendict() | {
     "free ports": RuleKind.HOST_PORT,
     "match pod anti-affinity rules": RuleKind.ANTI_AFFINITY,
     "match pod affinity rules": RuleKind.POD_AFFINITY,

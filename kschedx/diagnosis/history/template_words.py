@@ -30,19 +30,24 @@ _LIST_ITEM_PATH: Final = lazy_compile(r"(container|initContainer|volume)s\[(.*?)
 """Matches a path within a container or a volume, such as "containers[web].image"."""
 _SINGLE_FIELD_RULES: Final = (RuleKind.RUNTIME_CLASS, RuleKind.SCHEDULER, RuleKind.PRIORITY_CLASS)
 """The placement rules that are a single field, and so are worded like any other field."""
-_NAMED_ITEMS: Final[Mapping[Address[str], str]] = {
+_NAMED_ITEMS: Final[Mapping[Address[str], str]] = frozendict() | {
     ("volumes",): "volume",
     ("containers",): "container",
     ("initContainers",): "init container",
 }
 SECURITY_CHANGE: Final = "changed its security settings"
-_UNREAD_CHANGES: Final = {
+_UNREAD_CHANGES: Final = frozendict() | {
     "security_traits": SECURITY_CHANGE,
     "requirements": "changed which ConfigMaps and Secrets it needs",
     "start_settings": "changed the settings with which its containers start",
 }
 """The words for a change of fields that a snapshot file has only as a fact, by the fact's name."""
-_PRESENT_TENSE: Final = {"added": "adds", "changed": "changes", "removed": "removes", "set": "sets"}
+_PRESENT_TENSE: Final = frozendict() | {
+    "added": "adds",
+    "changed": "changes",
+    "removed": "removes",
+    "set": "sets",
+}
 
 
 def describe_part(

@@ -7,7 +7,6 @@ pod, and `AdmissionTrial` for pods that the API server refuses.
 
 from collections.abc import Iterable, Iterator, Sequence
 from functools import cached_property
-from typing import TYPE_CHECKING
 
 from kschedx.base.record import Record, replace
 from kschedx.diagnosis.evidence import Evidence
@@ -31,9 +30,7 @@ from kschedx.model.snapshot.admission.admit import Admission
 from kschedx.model.snapshot.snapshot import key_of
 from kschedx.replay.engine.scheduler import Scheduler
 from kschedx.replay.simulate.placing import count_placed
-
-if TYPE_CHECKING:
-    from kschedx.diagnosis.obstacles.hindrance import SuspectedChange
+lazy from kschedx.diagnosis.obstacles.hindrance import SuspectedChange
 
 
 class UndoTrial(Record, dict=True):

@@ -51,6 +51,7 @@ from kschedx.model.cluster.workloads.scalers import scaler_name, scaler_of
 from kschedx.model.cluster.workloads.workload_progress import active_pods
 from kschedx.model.snapshot.admission.pod_security import traits_of
 from kschedx.model.snapshot.snapshot import Snapshot
+lazy from kschedx.model.cluster.workloads.scaler_measures import deciding_measure, scaler_status_of
 
 _REVISION_HISTORY_ANNOTATION: Final = "deployment.kubernetes.io/revision-history"
 """The annotation that a ReplicaSet gets when a Deployment uses it again, as in a rollback."""
@@ -134,11 +135,6 @@ class WorkloadChanges(Record):
         scaler = scaler_of(ObjectIdentity.of(workload), snapshot)
         if scaler is None or not scaler.minimum <= workload.replicas <= scaler.maximum:
             return ""  # an autoscaler sets no number outside its own range
-        from kschedx.model.cluster.workloads.scaler_measures import (
-            deciding_measure,
-            scaler_status_of,
-        )
-
         scaled_at = scaler_status_of(scaler, snapshot).scaled_at
         if scaled_at and seconds_between(scaled_at, growth.at) > SAME_STEP_SECONDS:
             return ""  # someone else has scaled it since

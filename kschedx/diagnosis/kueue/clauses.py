@@ -19,7 +19,7 @@ KUEUE_RELEASE: Final = "Kueue 0.19"
 """The release of Kueue whose rules are replayed."""
 _MAX_QUOTE_LENGTH: Final = 240
 """The number of characters above which a quoted message is shortened."""
-_GAP_CLAUSES: Final = {
+_GAP_CLAUSES: Final = frozendict() | {
     KueueGap.TOPOLOGY: "flavor {} uses topology-aware scheduling",
     KueueGap.TOPOLOGY_REQUEST: "pod set {} asks for topology-aware scheduling",
     KueueGap.REPORTED_INACTIVE: "Kueue reports the ClusterQueue as inactive, with the reason {}",
@@ -36,7 +36,7 @@ _GAP_CLAUSES: Final = {
     KueueGap.ADMISSION_CHECK: "workloads must pass the admission check {}",
 }
 """The clause for each thing that the replay cannot check. {} stands for the affected object."""
-_INACTIVITY_PHRASES: Final = {
+_INACTIVITY_PHRASES: Final = frozendict() | {
     "Stopped": "is stopped",
     "FlavorNotFound": "names flavor {}, which does not exist",
     "AdmissionCheckNotFound": "names admission check {}, which does not exist",

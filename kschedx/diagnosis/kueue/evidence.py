@@ -11,8 +11,6 @@ Workload's earlier pod sets take of the same quota. `kueue.reuses_attempts` is s
 all jobs, which has no time for further replays.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from functools import cached_property

@@ -5,8 +5,6 @@ no node has that many free. `NodeCheck` builds the pods as Kueue would release t
 scheduler for one pod after the other. The result is a `NodeFit`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import cached_property
 from typing import Final

@@ -4,8 +4,6 @@ kschedx *replays* Kueue: it computes which Workloads the real one would admit, a
 wait. One replay covers all Workloads, so the explanations of several jobs share one `KueueView`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from functools import cached_property
 

@@ -469,7 +469,7 @@ def _search_for_creator(actor: Actor, waiting_pod: Pod, snapshot: Snapshot) -> I
             yield _Match(program, Certainty.PROBABLE)
 
 
-_SPECIAL_SEARCHES: Final = {
+_SPECIAL_SEARCHES: Final = frozendict() | {
     NeedKind.WEBHOOK: _search_behind_service,
     NeedKind.SERVICE: _search_for_init_container,
     NeedKind.OBJECT: _search_for_creator,

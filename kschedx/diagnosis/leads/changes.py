@@ -19,7 +19,7 @@ from kschedx.replay.engine.causes.cause import Cause
 
 _NODE_RULE_PATHS: Final = rule_path_pattern(*NODE_RULES, RuleKind.RUNTIME_CLASS)
 """A pattern for the fields that decide which nodes a pod may use."""
-_PATHS_BY_REJECTION: Final[Mapping[type[Cause], str]] = {
+_PATHS_BY_REJECTION: Final[Mapping[type[Cause], str]] = frozendict() | {
     placement.NodeAffinityMismatch: _NODE_RULE_PATHS,
     placement.UntoleratedTaint: rule_path_pattern(RuleKind.TOLERATION),
     neighbours.PodAffinityNotMet: rule_path_pattern(RuleKind.POD_AFFINITY),
@@ -34,7 +34,7 @@ _PATHS_BY_REJECTION: Final[Mapping[type[Cause], str]] = {
 
 Resource requests are not listed, because their paths depend on the resource that is short.
 """
-_PATHS_BY_ERROR: Final = {
+_PATHS_BY_ERROR: Final = frozendict() | {
     tuple(IMAGE_ERRORS): r"\.image$|imagePull|^serviceAccount",
     VOLUME_EVENTS: "^volumes|fsGroup|^serviceAccount",
     SANDBOX_EVENTS: r"^host|hostPort|securityContext|^annotations|^dns|limits\.|resourceClaims",

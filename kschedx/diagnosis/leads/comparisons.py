@@ -6,8 +6,6 @@ node, with its owner's current template, and with the previous revision ("revisi
 image"). A lead with `is_in_headline` appears in the answer's first sentence.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from operator import attrgetter
@@ -88,7 +86,7 @@ _VAGUE_MEANINGS: Final = (
 
 None stands for an error whose text kschedx does not recognize.
 """
-_REFERENCE_POINTERS: Final = {
+_REFERENCE_POINTERS: Final = frozendict() | {
     **CONFIG_POINTERS,
     "ServiceAccount": r"serviceAccount(Name)?",
     "PriorityClass": "priorityClassName",

@@ -9,7 +9,6 @@ diagnosis, the next actor. The "headline" is an answer's first sentence.
 from __future__ import annotations
 
 from functools import cached_property
-from typing import TYPE_CHECKING
 
 from kschedx.base.record import Record, replace
 from kschedx.diagnosis.forecasts.outlook import Outlook
@@ -18,12 +17,10 @@ from kschedx.model.api.meta import Object
 from kschedx.model.cluster.status.needs import Need, NeedKind
 from kschedx.model.cluster.wording.statements import Origin, Statement, StatementKind
 from kschedx.rows.row import Row
-
-if TYPE_CHECKING:
-    from kschedx.diagnosis.diagnoses.diagnosis import Diagnosis
-    from kschedx.diagnosis.evidence import Evidence
-    from kschedx.diagnosis.leads.actors import Actor
-    from kschedx.diagnosis.meant_values import MeantValue
+lazy from kschedx.diagnosis.diagnoses.diagnosis import Diagnosis
+lazy from kschedx.diagnosis.evidence import Evidence
+lazy from kschedx.diagnosis.leads.actors import Actor
+lazy from kschedx.diagnosis.meant_values import MeantValue
 
 
 class LeadFacts(Record):

@@ -36,6 +36,8 @@ from kschedx.model.cluster.workloads.workload_progress import outdated_pod_keys
 from kschedx.model.snapshot.admission.pod_security import template_in
 from kschedx.model.snapshot.admission.unread_fields import workload_of_next_pods
 from kschedx.model.snapshot.snapshot import key_of
+lazy from kschedx.diagnosis.diagnoses.workloads.daemons import SelectsNoNode
+lazy from kschedx.diagnosis.diagnoses.workloads.refusals import Refused
 
 
 class ObstacleSearch(Record, dict=True):
@@ -59,10 +61,6 @@ class ObstacleSearch(Record, dict=True):
 
         if self.change is None or replay is None:
             return ()
-        # A question about a pod starts faster without these.
-        from kschedx.diagnosis.diagnoses.workloads.daemons import SelectsNoNode
-        from kschedx.diagnosis.diagnoses.workloads.refusals import Refused
-
         # Each pod of a DaemonSet replaces the one on its node.
         is_daemon = self.change.workload.one_per_node
         trial = PodTrial(evidence.cluster, replay, self.change, None, working, is_daemon)

@@ -16,7 +16,7 @@ from kschedx.diagnosis.obstacles.trial import PodTrial
 _MAX_OBSTACLES: Final = 5
 _MAX_SUSPECTS: Final = 24
 """With more changes than this, none is blamed. Each test may replay the scheduler."""
-_ONCE_PASSED: Final = {
+_ONCE_PASSED: Final = frozendict() | {
     PodStage.ADMISSION: "even if it is admitted",
     PodStage.SCHEDULING: "even with a node",
     PodStage.START: "apart from that",

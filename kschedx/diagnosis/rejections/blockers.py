@@ -6,8 +6,6 @@ reveals a cause that blocks every node, even if other causes come first on some.
 there. For speed, nodes whose causes differ only in amounts are handled together, as `AlikeNodes`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import filterfalse, islice
 from typing import Any, Final, NamedTuple

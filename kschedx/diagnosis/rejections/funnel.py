@@ -56,7 +56,7 @@ class FunnelStage(enum.IntEnum):
         return self < FunnelStage.STATE
 
 
-_STAGES: Final[ByClass[FunnelStage]] = {
+_STAGES: Final[ByClass[FunnelStage]] = frozendict() | {
     placement.ExcludedByPreFilter: FunnelStage.PINNED,
     placement.OtherNodeNamed: FunnelStage.PINNED,
     claims.ClaimCause: FunnelStage.VOLUMES,

@@ -28,7 +28,7 @@ from kschedx.replay.engine.causes.optional import (
 )
 from kschedx.replay.engine.causes.room import InsufficientResource
 
-_SINGULAR: Final = {"are": "is", "have": "has", "do": "does", "lack": "lacks"}
+_SINGULAR: Final = frozendict() | {"are": "is", "have": "has", "do": "does", "lack": "lacks"}
 """The singular of each verb that begins a phrase such as "are cordoned", if it differs."""
 
 
@@ -120,7 +120,7 @@ def _describe_unavailability(node: str, evidence: Evidence) -> Predicate:
     return predicate_for(RejectionGroup(FunnelStage.STATE, {node: main}), evidence)
 
 
-_PHRASE_FOR_MIXED_CAUSES: Final = {
+_PHRASE_FOR_MIXED_CAUSES: Final = frozendict() | {
     FunnelStage.VOLUMES: "cannot reach its volumes",
     FunnelStage.TAINTS: "have taints that it does not tolerate",
     FunnelStage.STATE: "are unavailable",
@@ -328,7 +328,7 @@ def _describe_storage(
     return _have(f"{amount} storage of class {cause.storage_class}")
 
 
-_PHRASES: Final[ByClass[Callable[[Any, RejectionGroup, Evidence], Predicate]]] = {
+_PHRASES: Final[ByClass[Callable[[Any, RejectionGroup, Evidence], Predicate]]] = frozendict() | {
     # Labels, taints and the state of nodes
     placement.ExcludedByPreFilter: lambda *_: _are("excluded, as it is tied to another node"),
     placement.NodeAffinityMismatch: _describe_labels,

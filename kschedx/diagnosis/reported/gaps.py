@@ -25,7 +25,7 @@ from kschedx.replay.engine.attempt import Attempt
 
 AFFINITY: Final = "the pod's affinity"
 OTHER_RULES: Final = "the rules of other pods"
-_FIELD_DESCRIPTIONS: Final[dict[type[Object], dict[str, str]]] = {
+_FIELD_DESCRIPTIONS: Final[frozendict[type[Object], dict[str, str]]] = frozendict() | {
     Pod: {
         unknown.CONTAINERS: "the pod's containers",
         unknown.INIT_CONTAINERS: "the pod's init containers",

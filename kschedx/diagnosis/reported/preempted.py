@@ -5,8 +5,6 @@ The answer then says "1 pod of this workload was preempted 5m ago by Deployment 
 what kschedx knows about the pod or the workload that the user asks about.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Final
 

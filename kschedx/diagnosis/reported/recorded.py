@@ -42,7 +42,7 @@ _NAMELESS_REASONS: Final = (
 """The patterns of the reasons that consist of fixed words, and so contain no private names."""
 _ANY_TAINT: Final = "node(s) had untolerated taint(s)"
 _NO_NODES: Final = "no nodes available to schedule pods"
-_NOT_ELIGIBLE: Final = {
+_NOT_ELIGIBLE: Final = frozendict() | {
     "not eligible due to preemptionPolicy=Never": "the pod may not evict others (preemptionPolicy)",
     "not eligible due to a terminating pod on the nominated node": (
         "it waits for evicted pods to terminate"

@@ -20,7 +20,7 @@ from kschedx.model.cluster.workloads.use import ContainerUse, use_of
 
 _MAX_NAMED: Final = 3
 """The most workloads that an answer names."""
-_SMALLEST_REQUEST: Final = {CPU: 10, MEMORY: 16 << 20}
+_SMALLEST_REQUEST: Final = frozendict() | {CPU: 10, MEMORY: 16 << 20}
 """The lowest request to propose, however little a container uses: 10m cpu and 16Mi memory."""
 
 

@@ -41,6 +41,7 @@ from kschedx.model.cluster.views.pod_view import PodView
 from kschedx.model.cluster.wording.units import Unit
 from kschedx.model.cluster.workloads.ownership import is_one_per_node
 from kschedx.rows.row import Label, Row, Usage
+lazy from kschedx.diagnosis.resources.in_use import measured_use_rows
 
 KUBELET_RESOURCES: Final = (CPU, MEMORY, EPHEMERAL_STORAGE)
 """The resources that every kubelet reports itself, without a device plugin."""
@@ -82,8 +83,6 @@ def use_rows(evidence: Evidence, used_by: Iterable[Row] = ()) -> Iterable[Row]:
     shortage = evidence.shortage
     if shortage is None or shortage.resource == PODS:
         return used_by
-    from kschedx.diagnosis.resources.in_use import measured_use_rows
-
     return measured_use_rows(used_by, shortage, evidence)
 
 

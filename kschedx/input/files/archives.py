@@ -6,21 +6,19 @@ path that points outside the archive is an error. Throughout, `name` is the arch
 error messages.
 """
 
-from __future__ import annotations
-
 import gzip
 import io
 import stat
 import zlib
 from pathlib import PurePosixPath
-from typing import TYPE_CHECKING, Final
+from typing import Final
+lazy import lzma
+lazy import tarfile
+lazy import zipfile
 
 from kschedx.base.errors import KschedxError
 from kschedx.input.files.limits import MAX_FILES, SKIPPED_FACTOR, ByteBudget
 from kschedx.model.api.quantity import show_bytes
-
-if TYPE_CHECKING:
-    import tarfile
 
 GZIP_MAGIC: Final = b"\x1f\x8b"
 _XZ_MAGIC: Final = b"\xfd7zXZ\x00"
@@ -65,10 +63,6 @@ def files_in_archive(content: bytes, name: str, limit: ByteBudget) -> dict[str, 
 
     Raises KschedxError if the archive is broken, too large or unsafe.
     """
-    import lzma
-    import tarfile
-    import zipfile
-
     try:
         if content.startswith(_ZIP_MAGIC):
             return _read_zip(content, name, limit)
@@ -123,8 +117,6 @@ def _read_tar(archive: tarfile.TarFile, name: str, limit: ByteBudget) -> dict[st
 
 def _read_zip(content: bytes, name: str, limit: ByteBudget) -> dict[str, bytes]:
     """Return the JSON and YAML files of a zip archive, without unpacking any other files."""
-    import zipfile
-
     # Count the entries first, because zipfile reads the whole directory into memory at once.
     if content.count(_ZIP_ENTRY) > MAX_FILES:
         raise _too_many_files_error(name)

@@ -68,6 +68,8 @@ from kschedx.model.snapshot.snapshot import (
     key_of,
     namespaces_by_kind,
 )
+lazy from kschedx.input.files import tables
+lazy from kschedx.input.files.link_ends import as_link_end
 
 _NEVER_REPORTED: Final = frozenset(("Secret", "ConfigMap"))
 """Kinds that are skipped without a note, because every cluster dump contains them."""
@@ -182,8 +184,6 @@ class SnapshotBuilder:
         """Add an object of `kinds.LINK_ENDS`, if the command needs it and it can be read."""
         if not (self.reads_link_ends and kind.is_read_from_cluster):
             return
-        from kschedx.input.files.link_ends import as_link_end
-
         item = as_link_end(kind, value, self._namespace)
         if item is None or not item.name or "/" in item.namespace:
             self.count_skipped(kind.kind)
@@ -383,8 +383,6 @@ class SnapshotBuilder:
             self._api = self._api or SavedApi()
             self._api.add(table, source.file)
             return True
-        from kschedx.input.files import tables  # only large snapshots have tables
-
         kind = tables.KINDS.get(name)
         if kind is None:
             return False

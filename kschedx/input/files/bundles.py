@@ -32,17 +32,17 @@ _TYPE_FIELD: Final = lazy_compile(rb'[\s{,-]*+"?(kind|apiVersion)"?:\s*+"?([\w./
 """Matches a `kind` or `apiVersion` field in JSON or YAML, and captures its key and its value."""
 _CORE: Final = "core"
 """The name that bundles use for the core API group, whose real name is empty."""
-_KINDS: Final[Mapping[tuple[str, str], Kind]] = {
+_KINDS: Final[Mapping[tuple[str, str], Kind]] = frozendict() | {
     (group or _CORE, kind.plural): kind for kind in kinds.ALL for group in kind.groups
 }
 """Kinds by (API group, plural resource name)."""
 _GROUPS: Final = frozenset(group for group, _ in _KINDS)
-_BY_PLURAL: Final = {kind.plural: kind for kind in reversed(list(_KINDS.values()))}
+_BY_PLURAL: Final = frozendict() | {kind.plural: kind for kind in reversed(list(_KINDS.values()))}
 """Kinds by plural resource name.
 
 If several kinds have the same plural, such as "jobs", the first one defined is used, as in kubectl.
 """
-_RESOURCE_ALIASES: Final[Mapping[str, str]] = {
+_RESOURCE_ALIASES: Final[Mapping[str, str]] = frozendict() | {
     "pod-disruption-budgets": "poddisruptionbudgets",
     "pvcs": "persistentvolumeclaims",
     "pvs": "persistentvolumes",

@@ -12,8 +12,6 @@ slowest:
 `is_from_folder_or_archive` means that a document was found there, and not named by the user.
 """
 
-from __future__ import annotations
-
 import gzip
 import json
 import re
@@ -57,6 +55,8 @@ from kschedx.input.files.value_reader import LIST_KIND, ValueReader, type_from_p
 from kschedx.model.api.meta import Object
 from kschedx.model.snapshot.kinds import Kind, kind_of
 from kschedx.model.snapshot.snapshot import Source
+lazy from kschedx.input.files.yaml_dumps import parse_dump
+lazy from kschedx.model.snapshot.yaml_values import YamlDocument, documents, not_rendered_error
 
 _ITEM_HEAD: Final = lazy_compile(
     rb'\s*\{\s*"apiVersion"\s*:\s*"([^"\\]*)"\s*,\s*"kind"\s*:\s*"([^"\\]*)"\s*,'
@@ -421,10 +421,6 @@ def _item_positions(document: Document, items: Sequence[msgspec.Raw]) -> Iterato
 
 
 def _read_yaml(document: Document, builder: SnapshotBuilder) -> None:
-    # These are imported here so that a command which reads only JSON does not load PyYAML.
-    from kschedx.input.files.yaml_dumps import parse_dump
-    from kschedx.model.snapshot.yaml_values import YamlDocument, documents
-
     is_dump = builder.reads_dumps
     is_long = is_dump and len(document.content) > _LONG_YAML_BYTES
     dump = parse_dump(document.content) if is_long else None
@@ -445,8 +441,6 @@ def _read_yaml(document: Document, builder: SnapshotBuilder) -> None:
 
 def _yaml_text(document: Document) -> str:
     """Return the document's text. Raises KschedxError if it clearly is not YAML."""
-    from kschedx.model.snapshot.yaml_values import not_rendered_error
-
     text = document.content.decode()
     first_line = text.lstrip().partition("\n")[0].rstrip()
     if first_line.startswith("{{"):

@@ -8,8 +8,6 @@ An excerpt holds only the field, the keys above it and punctuation. The rest of 
 out, because flow-style YAML and minified JSON can have secrets there.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from bisect import bisect_left, bisect_right

@@ -5,8 +5,6 @@ standard library parses such a document instead, so that a huge number is judged
 does not make the whole file unreadable.
 """
 
-from __future__ import annotations
-
 import json
 import math
 import re

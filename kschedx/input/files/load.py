@@ -20,6 +20,10 @@ from kschedx.model.snapshot.admission.admit import with_admission
 from kschedx.model.snapshot.admission.defaults import with_defaults
 from kschedx.model.snapshot.coverage import Omission
 from kschedx.model.snapshot.snapshot import Snapshot
+lazy from kschedx.input.files import gaps
+lazy from kschedx.input.files.builder import SnapshotBuilder
+lazy from kschedx.input.files.decode import read_long_file
+lazy from kschedx.input.files.pasted_text import DocumentReader
 
 _MAX_NOTES: Final = 10
 
@@ -52,12 +56,6 @@ def read_files(  # noqa: PLR0913 - the keyword parameters are independent option
 
     Raises KschedxError if there is no object to read.
     """
-    # These are imported here so that a command on a live cluster does not have to load them.
-    from kschedx.input.files import gaps
-    from kschedx.input.files.builder import SnapshotBuilder
-    from kschedx.input.files.decode import read_long_file
-    from kschedx.input.files.pasted_text import DocumentReader
-
     builder = SnapshotBuilder(added_to or DEFAULT_NAMESPACE)
     builder.reads_dumps = added_to is None
     builder.keeps_unread = keeps_unread

@@ -5,8 +5,6 @@ written, whatever its kind. Unrendered templates and incomplete objects, such as
 are refused. And the fields that only a server can set, such as `status`, are dropped.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any, Final
 

@@ -13,7 +13,7 @@ from __future__ import annotations
 import json
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from functools import cached_property, lru_cache
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
 from kschedx.base.errors import KschedxError
 from kschedx.base.lazy_regex import lazy_compile
@@ -67,9 +67,7 @@ from kschedx.model.snapshot.admission.unread_fields import with_unread_fields
 from kschedx.model.snapshot.custom_resources import CustomResource
 from kschedx.model.snapshot.kinds import BY_TYPE, LINK_END_BY_NAME, WORKLOADS_BY_NAME
 from kschedx.model.snapshot.snapshot import Snapshot, Source, key_of
-
-if TYPE_CHECKING:
-    from kschedx.model.api.volcano import VolcanoJob
+lazy from kschedx.model.api.volcano import VolcanoJob
 
 _KINDS_WITH_PODS: Final = "|".join(
     (*WORKLOADS_BY_NAME, r"\w+Set", "CronJob", "Kustomization", "Pod")

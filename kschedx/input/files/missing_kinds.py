@@ -16,7 +16,7 @@ _SELF_LINK: Final = lazy_compile(
     r"(?:/namespaces/[^/]+)?/(?P<plural>[^/.]+)/[^/]+"
 )
 """Pattern of the `selfLink` of old releases, such as "/api/v1/namespaces/shop/pods/web"."""
-_TELLING_FIELDS: Final = {
+_TELLING_FIELDS: Final = frozendict() | {
     ("v1", "Pod"): ("spec.containers", "status.phase"),
     ("v1", "Node"): ("status.allocatable", "status.nodeInfo"),
     ("v1", "PersistentVolumeClaim"): ("spec.accessModes", "spec.resources", "status.phase"),

@@ -14,10 +14,11 @@ from typing import Any, Final
 
 from kschedx.model.api.meta import Object, with_facts
 from kschedx.model.api.optional import KUEUE_GROUP
+lazy from kschedx.model.api import kueue
 
 _OLD_KUEUE: Final = f"{KUEUE_GROUP}/v1beta1"
 _EVENTS_VERSIONS: Final = ("events.k8s.io/v1", "events.k8s.io/v1beta1")
-_EVENT_FIELDS: Final = {
+_EVENT_FIELDS: Final = frozendict() | {
     "regarding": "involvedObject",
     "note": "message",
     "reportingController": "reportingComponent",
@@ -101,8 +102,6 @@ def _convert_cluster_queue(item: dict[str, Any]) -> dict[str, Any]:
     spec = {"cohortName": spec.get("cohort"), **spec}
     if isinstance(checks := spec.get("admissionChecks"), list) and checks:
         spec["admissionChecksStrategy"] = {"admissionChecks": [{"name": name} for name in checks]}
-    from kschedx.model.api import kueue
-
     # The policies Borrow and Preempt of v1beta1 are both called MayStopSearch now.
     spec = _apply_at(
         spec,
@@ -134,7 +133,7 @@ def _convert_clone_set_spec(spec: Any) -> Any:
 
 
 _REQUESTS_PATH: Final = ("spec", "devices", "requests", "*")
-_CONVERSIONS: Final[Mapping[str, Callable[[Any], Any]]] = {
+_CONVERSIONS: Final[Mapping[str, Callable[[Any], Any]]] = frozendict() | {
     "Event": lambda item: {_EVENT_FIELDS.get(key, key): part for key, part in item.items()},
     "ClusterQueue": _convert_cluster_queue,
     "CloneSet": lambda item: _apply_at(item, ("spec",), _convert_clone_set_spec),

@@ -6,10 +6,8 @@ describe pod`, tables of `kubectl get`, or events. `DocumentReader` sends YAML a
 from it.
 """
 
-from __future__ import annotations
-
 from functools import partial
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from kschedx.base.errors import KschedxError
 from kschedx.base.lazy_regex import lazy_compile
@@ -21,9 +19,7 @@ from kschedx.input.files.limits import ByteBudget
 from kschedx.input.files.sources import Document
 from kschedx.model.api.quantity import show_bytes
 from kschedx.model.snapshot.snapshot import Snapshot
-
-if TYPE_CHECKING:
-    from kschedx.input.pasted.collection import PastedTexts
+lazy from kschedx.input.pasted.collection import PastedTexts
 
 _PASTED_LINE: Final = lazy_compile(
     rb"\n(?:Name:[ \t]|Events:|NAME|POD +NAME|LAST SEEN|```|\$ |0/\d|(?:# +)?Warning +Failed)"
@@ -87,8 +83,6 @@ class DocumentReader:
 
         Raises KschedxError if it looks like pasted text but is too large.
         """
-        from kschedx.input.pasted.collection import PastedTexts
-
         content = document.content
         limit = self._max_bytes
         if _CLUSTER_INFO_DUMP in content:

@@ -6,8 +6,6 @@ into JSON, and `write_snapshot_file` stores that. `require_replaceable` first ma
 other file is lost.
 """
 
-from __future__ import annotations
-
 import gzip
 import os
 import re
@@ -62,7 +60,7 @@ from kschedx.model.snapshot.texts import TextCategory
 LARGE_PODS: Final = 10_000
 """Number of pods above which a snapshot is saved in the compact table format."""
 _START_BYTES: Final = 1024
-_START_OF_OWN_FILE: Final = {
+_START_OF_OWN_FILE: Final = frozendict() | {
     "snapshot": lazy_compile(
         r"\W*\{\W+apiVersion\W+v1\W+kind\W+List\W+metadata\W+annotations\W+kschedx\.io/"
     ),

@@ -30,6 +30,7 @@ from kschedx.model.api.saved_facts import (
 )
 from kschedx.model.snapshot.admission.pod_security import RULE_CODES, Traits
 from kschedx.model.snapshot.snapshot import Source, key_of
+lazy from kschedx.model.api.pod_links import PodLinks
 
 # These annotations are on the List, and describe the file as a whole.
 VERSION: Final = "kschedx.io/kubernetes-version"
@@ -115,9 +116,6 @@ def _format_json(value: Any) -> str:
 
 
 def _parse_links(text: str) -> Any:
-    # Imported here, because only a snapshot file has this annotation.
-    from kschedx.model.api.pod_links import PodLinks
-
     return _decoder(PodLinks).decode(text)
 
 
@@ -153,7 +151,7 @@ def _format_traits(traits: Traits) -> str:
     return _format_pairs(sorted(traits, key="=".join))
 
 
-SAVED_FACTS: Final[Mapping[str, _SavedFact]] = {
+SAVED_FACTS: Final[Mapping[str, _SavedFact]] = frozendict() | {
     "kschedx.io/read-as": _SavedFact("original_version"),
     "kschedx.io/kind-names": _SavedFact("kind_names", _parse_list, ",".join),
     "kschedx.io/written-by": _SavedFact("writers", _parse_pairs, _format_pairs),

@@ -40,7 +40,10 @@ MANIFEST_SUFFIXES: Final = (".json", ".yaml", ".yml")
 ENCRYPTED: Final = "an encrypted file is not read"
 """The `Document.skip_reason` of an encrypted file."""
 _LINK_OUT_OF_REPOSITORY: Final = "a link out of the repository is not followed"
-_BINARY_ENCRYPTIONS: Final = {b"\0GITCRYPT\0": "git-crypt", b"age-encryption.org/": "age"}
+_BINARY_ENCRYPTIONS: Final = frozendict() | {
+    b"\0GITCRYPT\0": "git-crypt",
+    b"age-encryption.org/": "age",
+}
 """The programs whose encrypted files are binary, by the first bytes of such a file."""
 _SAVED_SNAPSHOT: Final = lazy_compile(
     rb'\{"apiVersion":"v1","kind":"List","metadata":\{"annotations":\{"kschedx\.io/'

@@ -23,13 +23,14 @@ import msgspec
 from kschedx.base.errors import KschedxError
 from kschedx.base.words import printable
 from kschedx.input.files.limits import BYTES_PER_VALUE, ByteBudget
-from kschedx.model.api.meta import Object, Struct
+from kschedx.model.api.meta import Object
 from kschedx.model.api.node import Node
 from kschedx.model.api.pod import Pod
+from kschedx.model.api.struct import Struct
 from kschedx.model.snapshot.kinds import BY_TYPE, Kind
 
 API_VERSION: Final = "kschedx.io/v1"
-KINDS: Final = {"PodTable": BY_TYPE[Pod], "NodeTable": BY_TYPE[Node]}
+KINDS: Final = frozendict() | {"PodTable": BY_TYPE[Pod], "NodeTable": BY_TYPE[Node]}
 """Maps the name of each table kind, such as "PodTable", to the Kind of its objects."""
 
 _Numbers = list[Annotated[int, msgspec.Meta(ge=0, lt=1 << 31)]]

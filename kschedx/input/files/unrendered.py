@@ -25,6 +25,7 @@ from kschedx.input.files.sources import KUSTOMIZATION as KUSTOMIZATION_FILE
 from kschedx.input.files.sources import Document, IsExcluded, has_manifest_suffix
 from kschedx.model.ecosystem.repository_tools import DEPENDENCY_FOLDERS
 from kschedx.model.snapshot.snapshot import Source
+lazy from kschedx.model.snapshot.yaml_values import documents
 
 # The sorts of input that need rendering, as messages name them.
 KUSTOMIZATION: Final = "kustomization"
@@ -256,8 +257,6 @@ def _is_within(folder: str, parents: Iterable[str]) -> bool:
 
 def _parse_kustomization(document: Document) -> dict[str, Any]:
     """Return the first mapping in a YAML file; an empty one if there is none."""
-    from kschedx.model.snapshot.yaml_values import documents
-
     for part in documents(document.content.decode(), document.name):
         if isinstance(part.value, dict):
             return part.value

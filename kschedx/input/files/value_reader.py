@@ -5,10 +5,7 @@ This is the slow and lenient way to read it, from plain values (dicts, lists and
 `decode.py` uses it for YAML, and for the JSON that cannot be decoded straight into API types.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
-from types import MappingProxyType
 from typing import Any, Final
 
 from kschedx.base.errors import KschedxError
@@ -47,7 +44,7 @@ class ValueReader:
         document: Document,
         builder: SnapshotBuilder,
         start: Source,
-        places: Mapping[int, tuple[int, int]] = MappingProxyType({}),
+        places: Mapping[int, tuple[int, int]] = frozendict(),
         *,
         from_yaml: bool = False,
     ) -> None:

@@ -8,8 +8,6 @@ The official Kubernetes client makes the connections. It loads slowly, so it is 
 connection is needed.
 """
 
-from __future__ import annotations
-
 import base64
 import math
 import os
@@ -24,8 +22,13 @@ from importlib.util import find_spec, module_from_spec
 from itertools import islice
 from pathlib import Path
 from select import select
-from typing import TYPE_CHECKING, Any, Final, Literal
+from typing import Any, Final, Literal
 from urllib.parse import SplitResult, unquote, urlencode, urljoin, urlsplit
+
+lazy import urllib3
+lazy from kubernetes.client.configuration import Configuration
+lazy from kubernetes.client.rest import RESTClientObject
+lazy from urllib3 import BaseHTTPResponse, HTTPHeaderDict, exceptions
 
 from kschedx import __version__
 from kschedx.base.errors import KschedxError
@@ -35,10 +38,7 @@ from kschedx.input.files.parts import PART_BYTES
 from kschedx.input.live.credentials import Login
 from kschedx.input.live.kubeconfig import ClusterEntry, ResolvedContext
 from kschedx.input.live.proxies import DEFAULT_PORTS, proxy_for
-
-if TYPE_CHECKING:
-    from kubernetes.client.rest import RESTClientObject
-    from urllib3 import BaseHTTPResponse, HTTPHeaderDict
+lazy from kschedx.input.live.deadline import limit_whole_responses
 
 CONNECTIONS: Final = 32
 """The number of list requests that are sent to the API server in parallel.
@@ -230,8 +230,6 @@ class ClusterConnection:
         A redirect is not followed, as it could drop the query and so make the write real. Raises
         the same errors as `get`.
         """
-        import urllib3
-
         headers = self._headers("application/json")
         content_type, content = body
         headers["Content-Type"] = content_type
@@ -252,8 +250,6 @@ class ClusterConnection:
         return self._read(response, headers)
 
     def _headers(self, accept: str) -> HTTPHeaderDict:
-        import urllib3
-
         headers = urllib3.HTTPHeaderDict({"Accept": accept, "User-Agent": f"kschedx/{__version__}"})
         if not self._target.cluster_entry.disable_compression:
             # Faster even on the same machine: the server sends plain text in many small pieces.
@@ -350,8 +346,6 @@ class ClusterConnection:
         The original message is never used, because it may contain the request's credentials. For a
         TLS error, an exception is raised instead of returned, because a retry would not help.
         """
-        from urllib3 import exceptions
-
         tls_error = next(
             (cause for cause in _exception_chain(error) if isinstance(cause, exceptions.SSLError)),
             None,
@@ -416,8 +410,6 @@ def _without_user(address: SplitResult) -> str:
 
 def _describe_failure(error: Exception) -> str:
     """Return a phrase that says why a connection failed, without quoting the error's own text."""
-    from urllib3 import exceptions
-
     if isinstance(error, exceptions.NameResolutionError):
         return "unknown host name"
     if isinstance(error, exceptions.NewConnectionError):
@@ -458,12 +450,6 @@ def _create_client(
     context = _tls_context(target, login)
     for package in ("kubernetes", "kubernetes.client", "kubernetes.utils"):
         _skip_package_imports(package)
-    import urllib3
-    from kubernetes.client.configuration import Configuration
-    from kubernetes.client.rest import RESTClientObject
-
-    from kschedx.input.live.deadline import limit_whole_responses
-
     urllib3.disable_warnings()
     settings: Any = Configuration(
         host=target.cluster_entry.url, proxy="", no_proxy="", retries=False

@@ -12,8 +12,9 @@ from typing import Final, Self
 
 import msgspec
 
-from kschedx.model.api.meta import ObjectMeta, Struct
+from kschedx.model.api.meta import ObjectMeta
 from kschedx.model.api.other_object import OtherObject
+from kschedx.model.api.struct import Struct
 from kschedx.model.snapshot.kinds import Kind, is_group_meant
 from kschedx.model.snapshot.other_objects import is_custom
 from kschedx.model.snapshot.served_api import ServedKind

@@ -7,8 +7,6 @@ Upstream: client-go tools/clientcmd/loader.go and client_config.go (v0.35.4).
 Differences: without a current context there is no cluster, not localhost:8080.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterable, Sequence
 from pathlib import Path
@@ -20,7 +18,8 @@ from kschedx.base.errors import KschedxError
 from kschedx.base.record import Record, replace
 from kschedx.input.files.sources import to_utf_8
 from kschedx.model.api.convert import WrongTypeError, convert
-from kschedx.model.api.meta import DEFAULT_NAMESPACE, Struct
+from kschedx.model.api.meta import DEFAULT_NAMESPACE
+from kschedx.model.api.struct import Struct
 from kschedx.model.snapshot.yaml_values import documents
 
 _DEFAULT_PATH: Final = "~/.kube/config"
@@ -30,7 +29,7 @@ _EMPTY_TLS_FIELDS: Final[dict[str, Any]] = {
     "insecure_skip_tls_verify": False,
 }
 """Empty values for all fields that say how to verify the server's certificate."""
-_FIELDS_CLEARED_BY: Final[dict[str, dict[str, Any]]] = {
+_FIELDS_CLEARED_BY: Final[frozendict[str, dict[str, Any]]] = frozendict() | {
     "server": {"tls_server_name": ""},
     "certificate_authority": _EMPTY_TLS_FIELDS,
     "insecure_skip_tls_verify": _EMPTY_TLS_FIELDS,

@@ -18,7 +18,7 @@ from kschedx.base.errors import KschedxError
 from kschedx.input.files.sources import to_utf_8
 from kschedx.input.live.plugin import PluginError
 from kschedx.model.api.convert import WrongTypeError, convert
-from kschedx.model.api.meta import Struct
+from kschedx.model.api.struct import Struct
 from kschedx.model.snapshot.yaml_values import documents
 
 _DEFAULT_PATH: Final = "~/.kube/kuberc"

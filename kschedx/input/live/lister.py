@@ -24,8 +24,6 @@ Upstream: client-go tools/pager/pager.go (v0.35.4).
 Differences: after a lost connection only the page is requested again, not the whole list.
 """
 
-from __future__ import annotations
-
 import threading
 import time
 from collections import ChainMap
@@ -35,7 +33,7 @@ from functools import partial
 from http import HTTPStatus
 from itertools import chain
 from operator import call
-from typing import TYPE_CHECKING, Any, Final, Protocol, cast
+from typing import Any, Final, Protocol, cast
 from urllib.parse import quote, urlencode
 
 import msgspec
@@ -77,9 +75,7 @@ from kschedx.model.api.pod import Pod
 from kschedx.model.api.webhooks import ValidatingAdmissionPolicy, ValidatingAdmissionPolicyBinding
 from kschedx.model.snapshot.kinds import Kind
 from kschedx.model.snapshot.snapshot import Original
-
-if TYPE_CHECKING:
-    from kschedx.input.live.follower import Follower
+lazy from kschedx.input.live.follower import Follower
 
 ESSENTIAL_KINDS: Final[tuple[type[Object], ...]] = (Pod, Node)
 """Kinds without which scheduling cannot be evaluated at all."""
@@ -95,7 +91,7 @@ _HANDSHAKE_SECONDS: Final = 0.002
 """The assumed cost of one TLS handshake. See `Lister.connections`."""
 _MIN_CONNECTIONS: Final = 3
 
-_VERSIONS: Final[Mapping[str, tuple[str, ...]]] = {
+_VERSIONS: Final[Mapping[str, tuple[str, ...]]] = frozendict() | {
     "gateway.networking.k8s.io": ("v1", "v1beta1", "v1alpha2"),
     "kafka.strimzi.io": ("v1", "v1beta2"),
     "kueue.x-k8s.io": ("v1beta2", "v1beta1"),
@@ -112,7 +108,7 @@ _OPTIONAL_KINDS: Final = (
     ValidatingAdmissionPolicyBinding,
 )
 """Built-in kinds that a cluster may lack, because it is older or has the feature off."""
-_SELECTORS: Final[Mapping[type[Object], str]] = {
+_SELECTORS: Final[Mapping[type[Object], str]] = frozendict() | {
     Lease: f"metadata.namespace!={NODE_LEASE_NAMESPACE}"
 }
 """Field selectors that leave out objects that are not needed: every node has a Lease."""

@@ -22,8 +22,8 @@ import msgspec
 from kschedx.base.errors import KschedxError
 from kschedx.input.live.client import ClusterConnection, NoAnswerError
 from kschedx.input.live.threads import in_parallel
-from kschedx.model.api.meta import Struct
 from kschedx.model.api.metrics import PodMetrics
+from kschedx.model.api.struct import Struct
 from kschedx.model.snapshot.kinds import BY_TYPE
 
 MAX_SECONDS: Final = 2.0

@@ -34,8 +34,6 @@ With 20,000 Events spread over the namespaces, `why` for one pod on 100 nodes to
 takes longer.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from functools import partial
 from itertools import chain

@@ -5,8 +5,6 @@ pods are missing. kschedx has no type for such a kind, and finds it through owne
 discovery. Each kind takes one request, and its objects are stored as `OtherObject`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """Decodes the objects that an API server sends: a page of a list, or a single object."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from functools import cache
 from typing import Any, Final
@@ -17,6 +15,8 @@ from kschedx.model.snapshot.managed_fields import MANAGED_FIELDS_SUMMARIZERS
 from kschedx.model.snapshot.other_objects import reduce_to_other_object
 from kschedx.model.snapshot.quoted_commands import needs_original
 from kschedx.model.snapshot.snapshot import Original, key_of
+lazy from kschedx.input.files.builder import SnapshotBuilder
+lazy from kschedx.input.files.decode import read_document
 
 _SHORT_BYTES: Final = 1024
 """Size below which a response is first checked for being an empty list."""
@@ -111,9 +111,6 @@ class PageDecoder(Record):
         head = msgspec.json.decode(body, type=_AnyItems)
         if not head.items:
             return Page(head.metadata)
-        from kschedx.input.files.builder import SnapshotBuilder
-        from kschedx.input.files.decode import read_document
-
         builder = SnapshotBuilder()
         builder.reads_link_ends = True
         read_document(Document(f"{self.cluster_name}: {self.kind.plural}", body), builder)

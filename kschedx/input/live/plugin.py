@@ -30,7 +30,7 @@ import msgspec
 from kschedx.base.errors import KschedxError
 from kschedx.base.lazy_regex import lazy_compile
 from kschedx.input.live.kubeconfig import ClusterEntry, ExecConfig
-from kschedx.model.api.meta import Struct
+from kschedx.model.api.struct import Struct
 from kschedx.model.snapshot.yaml_values import documents
 
 PLUGIN_SECONDS: Final = 60.0

@@ -6,8 +6,6 @@ Upstream: golang.org/x/net/http/httpproxy/proxy.go. Python's own rules differ: t
 case, read ALL_PROXY, and know neither "*.domain" nor default ports.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from contextlib import suppress
 from ipaddress import IPv4Address, IPv6Address, ip_address, ip_network
@@ -16,7 +14,7 @@ from urllib.parse import SplitResult
 
 from kschedx.base.lazy_regex import lazy_compile
 
-DEFAULT_PORTS: Final = {"http": 80, "https": 443, "socks5": 1080, "socks5h": 1080}
+DEFAULT_PORTS: Final = frozendict() | {"http": 80, "https": 443, "socks5": 1080, "socks5h": 1080}
 """The schemes that a proxy can have, with their default ports."""
 _HOST_AND_PORT: Final = lazy_compile(r"\[([^\[\]]*)\]:([^:]*)|([^:\[\]]*):([^:]*)")
 """Pattern for "[IPv6]:port" in groups 1 and 2, or for "host:port" in groups 3 and 4."""

@@ -18,7 +18,7 @@ from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, S
 from concurrent.futures import Future
 from functools import cache, partial
 from operator import call
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
 from kschedx.base.caching import cached_for_last
 from kschedx.base.deferred import DeferredClass
@@ -62,23 +62,26 @@ from kschedx.model.snapshot.on_demand import read_so_far
 from kschedx.model.snapshot.quoted_commands import with_commands_hidden
 from kschedx.model.snapshot.served_api import UNKNOWN_API, ServedApi
 from kschedx.model.snapshot.snapshot import Snapshot
-
-if TYPE_CHECKING:
-    from kschedx.input.live.follower import Follower
-    from kschedx.input.live.replica_sets import ReplicaSetReader
+lazy from kschedx.input.live.follower import Follower
+lazy from kschedx.input.live.own_namespaces import (
+    find_readable,
+    read_forbidden_kinds,
+    read_in_namespaces,
+)
+lazy from kschedx.input.live.replica_sets import ReplicaSetReader
 
 _MAX_KINDS_NAMED: Final = 3
 """Maximum number of unread kinds that one note lists by name."""
 _LARGEST_FIRST: Final = ("pods", "replicasets", "nodes", "controllerrevisions", "jobs")
 """The kinds whose lists usually take longest, and which are therefore requested first."""
-_GANG_REFERENCES: Final[Mapping[type[Object], Callable[[PodSpec], object]]] = {
+_GANG_REFERENCES: Final[Mapping[type[Object], Callable[[PodSpec], object]]] = frozendict() | {
     KubePodGroup: lambda spec: spec.scheduling_group,
     KubeWorkload: lambda spec: spec.workload_ref,
 }
 """For each gang scheduling kind, the field by which a pod refers to such an object."""
 _ON_DEMAND: Final = (Event, OtherObject, PodMetrics, *_GANG_REFERENCES)
 """The kinds that are not listed with the others, but only if the answer needs them."""
-_CONFIG_MAPS: Final[Mapping[object, str]] = {
+_CONFIG_MAPS: Final[Mapping[object, str]] = frozendict() | {
     QUEUE: VOLCANO_CONFIG_MAP,
     CLUSTER_QUEUE: KUEUE_CONFIG_MAP,
     Node: STATUS_CONFIG_MAP,
@@ -233,9 +236,6 @@ def _read_own_namespaces(
     # A user who may list all pods but no nodes may still know only the workloads of a namespace.
     if not namespaces or not (Pod in forbidden or {Node, Deployment} <= forbidden):
         return cluster_wide
-    # Imported here, because a user with all rights does not need it.
-    from kschedx.input.live.own_namespaces import find_readable, read_in_namespaces
-
     kind = kinds.BY_TYPE[Pod if Pod in forbidden else Deployment]
     readable = find_readable(lister, kind, namespaces)
     # In a target such as "ledger/x", what looked like a namespace may be a custom kind.
@@ -251,8 +251,6 @@ def _read_gang_kinds(lister: Lister, lists: _Lists, results: ResultsByType) -> R
     gangs = lists.read_all(_gang_kinds(lister, results))
     if not lister.only_namespaces:
         return gangs
-    from kschedx.input.live.own_namespaces import read_forbidden_kinds
-
     return gangs | read_forbidden_kinds(lister, gangs.values(), lister.only_namespaces)
 
 

@@ -46,7 +46,7 @@ _MAX_STATUS_LENGTH: Final = 304
 # The reasons of an `UnreadableError`. Users see them in notes such as "forbidden: events".
 FORBIDDEN: Final = "forbidden"
 NOT_SERVED: Final = "not served"
-_REASON_BY_STATUS: Final[Mapping[int, str]] = {
+_REASON_BY_STATUS: Final[Mapping[int, str]] = frozendict() | {
     HTTPStatus.FORBIDDEN: FORBIDDEN,
     HTTPStatus.NOT_FOUND: NOT_SERVED,
     HTTPStatus.NOT_ACCEPTABLE: "not served in this form",

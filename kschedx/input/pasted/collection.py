@@ -65,7 +65,10 @@ _READABLE_KINDS: Final = frozenset(
     )
 )
 """The kinds that kschedx can read from pasted text."""
-_COMMAND_BY_FORM: Final = {scraps.DESCRIBED: "kubectl describe", scraps.TABLE: "kubectl get"}
+_COMMAND_BY_FORM: Final = frozendict() | {
+    scraps.DESCRIBED: "kubectl describe",
+    scraps.TABLE: "kubectl get",
+}
 """The command that prints each form of scrap, for the note on what was read."""
 
 

@@ -64,7 +64,7 @@ SCHEDULER_MESSAGE_START: Final = re.compile(
     r"|pod has unbound (?:immediate )?PersistentVolumeClaims"
 )
 """Pattern of the start of a scheduler's message."""
-_OTHER_MESSAGES: Final = {
+_OTHER_MESSAGES: Final = frozendict() | {
     "FailedCreate": r"(?:Error creating: pods \"|create Pod \S+ in StatefulSet \S+ failed)",
     "FailedCreatePodSandBox": r"Failed (?:to )?create pod sandbox: ",
     "FailedMount": r"MountVolume\.\w+ failed for volume|Unable to (?:attach or )?mount volumes",
@@ -73,7 +73,7 @@ _OTHER_MESSAGES: Final = {
     "ProvisioningFailed": r"[Ff]ailed to provision volume with StorageClass",
 }
 """Patterns of the starts of other well-known messages, by the reason of their events."""
-_AUTOSCALER_MESSAGES: Final = {
+_AUTOSCALER_MESSAGES: Final = frozendict() | {
     r"[Pp]od didn['\u2019]t trigger scale-up": ("Normal", "NotTriggerScaleUp", _CLUSTER_AUTOSCALER),
     r"[Pp]od triggered scale-up": ("Normal", "TriggeredScaleUp", _CLUSTER_AUTOSCALER),
     r"Node scale up in zones? .{1,200} failed": ("Warning", "FailedScaleUp", _CLUSTER_AUTOSCALER),
@@ -85,7 +85,7 @@ _AUTOSCALER_MESSAGES: Final = {
     ): ("Warning", FAILED_SCHEDULING, _KARPENTER),
 }
 """Patterns of the starts of autoscalers' messages, each with its event's (type, reason, source)."""
-_EVENT_BY_MESSAGE: Final = {
+_EVENT_BY_MESSAGE: Final = frozendict() | {
     SCHEDULER_MESSAGE_START.pattern: ("Warning", FAILED_SCHEDULING, ""),
     **{start: ("Warning", reason, "") for reason, start in _OTHER_MESSAGES.items()},
     **_AUTOSCALER_MESSAGES,

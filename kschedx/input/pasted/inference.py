@@ -43,7 +43,7 @@ Events = Mapping[Key, Sequence[EventRow]]
 _PHASES: Final = ("Pending", "Running", "Succeeded", "Failed", "Unknown")
 _JOB_FAILURE_REASONS: Final = ("BackoffLimitExceeded", "DeadlineExceeded", "PodFailurePolicy")
 """The reasons of the events with which a Job fails for good."""
-_FIELDS_FROM_MANIFEST: Final = {
+_FIELDS_FROM_MANIFEST: Final = frozendict() | {
     unknown.AFFINITY: "affinity",
     unknown.CONTAINERS: "containers",
     unknown.NODE_SELECTOR: "node_selector",
@@ -51,7 +51,7 @@ _FIELDS_FROM_MANIFEST: Final = {
     unknown.VOLUMES: "volumes",
 }
 """The fields that a pod may take from a manifest, each with its attribute in PodSpec."""
-_PARENT_KIND: Final = {"ReplicaSet": "Deployment", "Job": "CronJob"}
+_PARENT_KIND: Final = frozendict() | {"ReplicaSet": "Deployment", "Job": "CronJob"}
 """The kind that usually owns each kind of a pod's owner."""
 _REQUIRED_TERMS_PATH: Final = (
     "nodeAffinity.requiredDuringSchedulingIgnoredDuringExecution.nodeSelectorTerms"

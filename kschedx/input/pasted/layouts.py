@@ -11,8 +11,6 @@ the text lacks it. A "+" before a path means that the reader returns whole field
 Upstream: kubectl pkg/describe/describe.go (1.17 to 1.34).
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from typing import Final, NamedTuple
@@ -258,7 +256,7 @@ _STORAGE_CAPACITY: Final = (
     SectionField("Node Topology", "nodeTopology", _read_node_topology),
     SectionField("Storage Class Name", "storageClassName", is_always_printed=True),
 )
-GENERIC_LAYOUTS: Final = {
+GENERIC_LAYOUTS: Final = frozendict() | {
     "CSIDriver": Layout(
         "CSIDriver", (), (*_GENERIC_HEAD, SectionField("Spec", "spec", _CSI_DRIVER))
     ),
@@ -525,7 +523,7 @@ LABELS_OF_OTHER_KINDS: Final = frozenset(
 """Labels of kinds that kschedx does not read from text, such as Service, ConfigMap and Ingress."""
 CLUSTER_SCOPED_KINDS: Final = ("Node", "PersistentVolume")
 """The cluster-scoped kinds that a description without a "Namespace" may be about."""
-KINDS_BY_LABEL: Final = {
+KINDS_BY_LABEL: Final = frozendict() | {
     "Namespace": {"Pod", CLAIM, "workload"},
     **{label: {"other"} for label in LABELS_OF_OTHER_KINDS},
     "StorageClass": {CLAIM, "PersistentVolume"},

@@ -38,7 +38,7 @@ _PROSE_BEFORE: Final = re.compile(
 """Pattern of prose and an opening fence, on the same line as kubectl's output. Chats allow that."""
 _PROSE_AFTER: Final = re.compile(r"(?<=\S)``` [^`]*$")
 """Pattern of a closing fence and prose, on the same line as kubectl's output."""
-_REPLACEMENTS: Final = {
+_REPLACEMENTS: Final = frozendict() | {
     "\r\n": "\n",
     "\r": "\n",
     "\\r\n": "\n",  # kubectl escapes a carriage return inside a message

@@ -11,7 +11,7 @@ from typing import Final
 from kschedx.input.pasted.events import FAILED_SCHEDULING, EventRow
 from kschedx.model.api.pod import PodSpec
 
-_RULE_BY_REASON: Final[dict[str, Callable[[PodSpec], object]]] = {
+_RULE_BY_REASON: Final[frozendict[str, Callable[[PodSpec], object]]] = frozendict() | {
     r"didn't match pod anti-affinity": lambda spec: (
         spec.affinity and spec.affinity.pod_anti_affinity
     ),

@@ -18,7 +18,12 @@ from kschedx.model.api.pod import Container, Pod, PodSpec, PodStatus, ResourceRe
 from kschedx.model.api.quantity import format_exact, scheduler_amount
 from kschedx.model.snapshot import unknown_fields as unknown
 
-_UNLIMITED: Final = {"cpu": "1M", "memory": "1Ei", "ephemeral-storage": "1Ei", "pods": "1M"}
+_UNLIMITED: Final = frozendict() | {
+    "cpu": "1M",
+    "memory": "1Ei",
+    "ephemeral-storage": "1Ei",
+    "pods": "1M",
+}
 """Amounts that exceed any request, for a node whose allocatable resources are unknown."""
 _RUNNING: Final = PodStatus(phase="Running")
 UnknownFieldsByObject = dict[tuple[type[Object], str], frozenset[str]]

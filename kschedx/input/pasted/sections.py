@@ -11,8 +11,6 @@ A reader raises ValueError or LookupError for text that is not in its notation.
 Upstream: kubectl pkg/describe/describe.go (1.17 to 1.34).
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Sequence
 from datetime import UTC, datetime, timedelta
@@ -29,14 +27,14 @@ AGE: Final = r"(?:<\w+>|(?:\d{1,3}[ydhms]){1,3})"
 """Pattern of an age such as "2m30s", or of a placeholder such as "<unknown>"."""
 _YEARS: Final = range(1970, 9000)
 """The plausible years. Go prints an unset time as the year 1."""
-_SECONDS_PER_UNIT: Final = {"y": 365 * 86400, "d": 86400, "h": 3600, "m": 60, "s": 1}
-_ACCESS_MODES: Final = {
+_SECONDS_PER_UNIT: Final = frozendict() | {"y": 365 * 86400, "d": 86400, "h": 3600, "m": 60, "s": 1}
+_ACCESS_MODES: Final = frozendict() | {
     "RWO": "ReadWriteOnce",
     "ROX": "ReadOnlyMany",
     "RWX": "ReadWriteMany",
     "RWOP": "ReadWriteOncePod",
 }
-_OPERATORS: Final = {
+_OPERATORS: Final = frozendict() | {
     operator.lower(): operator for operator in ("In", "NotIn", "Exists", "DoesNotExist", "Gt", "Lt")
 }
 _LABEL_PAIR: Final = r"([\w./-]+)=([\w.-]*)"
@@ -174,7 +172,7 @@ def _parse_selector(value: str) -> JsonFields | None:
     return {"matchLabels": match_labels, "matchExpressions": expressions}
 
 
-_NOTATIONS: Final[dict[str, tuple[str, Callable[[str], Any]]]] = {
+_NOTATIONS: Final[frozendict[str, tuple[str, Callable[[str], Any]]]] = frozendict() | {
     "": (r"[\w./-]++", str),
     "name": (r"[a-z0-9][\w.-]*+", str),
     "word": (r"\S++", lambda cell: None if cell in EMPTY_VALUES else cell),

@@ -31,7 +31,7 @@ _REASONS_WHILE_UNBOUND: Final = (
     *("ProvisioningFailed", "FailedBinding", "ExternalProvisioning", "Provisioning"),
     *("WaitForFirstConsumer", "WaitForPodScheduled", "VolumeMismatch"),
 )
-_REASONS_BY_KIND: Final = {
+_REASONS_BY_KIND: Final = frozendict() | {
     "Pod": (
         *REASONS_WITHOUT_NODE,
         NOMINATED,
@@ -43,10 +43,10 @@ _REASONS_BY_KIND: Final = {
     "Node": ("Rebooted", "RegisteredNode", "NodeReady", "NodeHasSufficientMemory"),
     "Deployment": ("ScalingReplicaSet",),
 }
-_KIND_BY_REASON: Final = {
+_KIND_BY_REASON: Final = frozendict() | {
     reason: kind for kind, reasons in _REASONS_BY_KIND.items() for reason in reasons
 }
-_KIND_BY_CONTROLLER: Final = {
+_KIND_BY_CONTROLLER: Final = frozendict() | {
     f"{kind.lower()}-controller": kind
     for kind in ("ReplicaSet", "StatefulSet", "DaemonSet", "Job", "CronJob")
 }
@@ -57,7 +57,7 @@ _POD_REFUSED: Final = (
     rf'pods "{_NAME}-\w{{0,5}}" is forbidden(?:: error looking up service account {_NAMESPACE}/)?'
 )
 """Pattern of the message that a pod was refused. The pod's name begins with its owner's."""
-_NAMING_MESSAGES: Final = {
+_NAMING_MESSAGES: Final = frozendict() | {
     "Pod": (
         rf"Successfully assigned (?:{_NAMESPACE}/)?{_NAME} to ",
         rf'\bpod[ =]"?{_NAME}_{_NAMESPACE}["(]',

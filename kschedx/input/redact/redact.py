@@ -9,8 +9,6 @@ A node's name may show its node group, GKE Autopilot or a local cluster. The nod
 say the same.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from functools import cache, partial
@@ -37,7 +35,7 @@ from kschedx.model.api.core import ConfigMap, ServiceAccount
 from kschedx.model.api.facts import NO_FACTS, ObjectFacts
 from kschedx.model.api.label_syntax import label_key_error
 from kschedx.model.api.lease import Lease
-from kschedx.model.api.meta import Object, StringMap, Struct
+from kschedx.model.api.meta import Object, StringMap
 from kschedx.model.api.node import Node
 from kschedx.model.api.optional import DEVICE_CLASS_RESOURCE_PREFIX
 from kschedx.model.api.other_object import OtherObject
@@ -45,6 +43,7 @@ from kschedx.model.api.pod import Pod
 from kschedx.model.api.pod_links import PodLinks
 from kschedx.model.api.policy import STORAGE_CLASS_QUOTA_INFIX
 from kschedx.model.api.quantity import HUGEPAGES, is_quantity
+from kschedx.model.api.struct import Struct
 from kschedx.model.api.vertical_autoscaler import VpaUpdates
 from kschedx.model.ecosystem.event_phrases import only_phrases
 from kschedx.model.ecosystem.node_groups import CREATOR_LABEL
@@ -220,7 +219,7 @@ def _redact_vpa_updates(names: StringVisitor, text: str) -> str:
     return updates._replace(autoscaler=names.text(updates.autoscaler, "name")).text
 
 
-_REDACTORS: Final[Mapping[TextCategory, Callable[[StringVisitor, Any], Any]]] = {
+_REDACTORS: Final[Mapping[TextCategory, Callable[[StringVisitor, Any], Any]]] = frozendict() | {
     TextCategory.ANNOTATIONS: _redact_annotations,
     TextCategory.ATTRIBUTE: _redact_attribute,
     TextCategory.CAPACITIES: lambda names, quantities: {

@@ -6,8 +6,6 @@ more. It is evaluated for every device before redaction, and the result is store
 attribute. The selector is then changed to read that attribute.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import suppress

@@ -6,8 +6,6 @@ A user of `kschedx check` must be able to see that nothing was skipped silently.
 object of Flux or Argo CD that stands for a build, such as a HelmRelease.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Sequence
 
 from kschedx.base.record import Record, replace

@@ -11,8 +11,6 @@ applicationset/utils/utils.go.
 Differences: only these three generators.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from itertools import chain, islice
@@ -57,7 +55,7 @@ _GENERATORS_IN_MATRIX: Final = 2
 _MAX_APPLICATIONS: Final = 5_000
 _MAX_PLAIN_NUMBER: Final = 999_999
 """The largest number that is filled in. Go may print a larger one with an exponent."""
-_MISSING_KEY_BY_OPTION: Final = {
+_MISSING_KEY_BY_OPTION: Final = frozendict() | {
     "missingkey=default": MissingKey.INVALID,
     **{f"missingkey={mode}": mode for mode in MissingKey},
 }

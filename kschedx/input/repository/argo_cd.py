@@ -11,8 +11,6 @@ Differences: a revision counts as pinned only if it looks like a commit or a ver
 `ignoreDifferences`, only plain paths are understood.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping
 from posixpath import relpath

@@ -9,8 +9,6 @@ Differences: a dependency that is not in charts/ is taken from the folder of tha
 chart, if the version fits. One that is disabled need not be there.
 """
 
-from __future__ import annotations
-
 import io
 import os
 import re

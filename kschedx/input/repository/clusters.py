@@ -11,8 +11,6 @@ and `declarations` has that object. Without one, the kind is a constant such as 
 folder with a kustomization.yaml) or `FOLDER` (plain manifests), and the name is a path.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterator, Sequence
 from itertools import combinations
 from typing import Any, Final

@@ -5,8 +5,6 @@ A kustomization, Application or HelmRelease may refer to something outside the r
 repositories with a fixed version are cached on disk between runs.
 """
 
-from __future__ import annotations
-
 import hashlib
 import os
 import threading
@@ -14,6 +12,8 @@ import time
 from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 from typing import Any, Final
+lazy from http.client import HTTPException
+lazy from urllib.request import urlopen
 
 from kschedx.base.errors import KschedxError
 from kschedx.base.lazy_regex import lazy_compile
@@ -190,9 +190,6 @@ def _fetch_repository(url: str, revision: str, cache_path: Path) -> Tree:
 
 
 def _download_file(url: str) -> bytes:
-    from http.client import HTTPException
-    from urllib.request import urlopen
-
     content = bytearray()
     deadline = time.monotonic() + MAX_SECONDS
     try:

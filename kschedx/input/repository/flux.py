@@ -10,8 +10,6 @@ Upstream: fluxcd/pkg kustomize/kustomize_generator.go; the specification of kust
 Differences: nothing is decrypted, and a variable from a Secret is never filled in.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from posixpath import relpath
 from typing import Any

@@ -9,8 +9,6 @@ Upstream: fluxcd/pkg chartutil/values.go; the specification of helm-controller (
 Differences: nothing is decrypted, and a single value from a Secret is never filled in.
 """
 
-from __future__ import annotations
-
 import hashlib
 import re
 from collections.abc import Iterator, Mapping, Sequence

@@ -10,8 +10,6 @@ Upstream: fluxcd/pkg sourceignore; the specifications of source-controller (v1) 
 Differences: the files that Flux ignores by default are ignored beside a user's rules too.
 """
 
-from __future__ import annotations
-
 import base64
 import re
 from collections.abc import Iterator, Mapping, Sequence

@@ -6,8 +6,6 @@ repository being checked. That repository may be an untrusted pull request, so n
 runs, and git fetches nothing unless the caller allows it.
 """
 
-from __future__ import annotations
-
 import hashlib
 import os
 import re
@@ -25,7 +23,7 @@ from kschedx.input.repository.problems import NotRenderedError, RenderError
 from kschedx.input.repository.programs import ProgramError, find_program, run
 from kschedx.input.repository.tree import File, ListedTree, Tree, TreeEntry, content_of
 
-_ENTRY_BY_MODE: Final = {b"100": TreeEntry.FILE, b"120": TreeEntry.LINK}
+_ENTRY_BY_MODE: Final = frozendict() | {b"100": TreeEntry.FILE, b"120": TreeEntry.LINK}
 """The type of a tree entry, by the first three digits of its mode. Submodules are left out."""
 _ADDRESS: Final = lazy_compile(
     r"(?:[a-z+]+://)?(?:[^/@]*@)?(?P<host>[^/:]+)(?::\d+(?=/))?[:/]+(?P<path>.*?)(?:\.git)?/*"

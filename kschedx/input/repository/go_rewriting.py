@@ -59,7 +59,7 @@ _NOT_EVALUATED: Final = """slugify
 _EVALUATED: Final = frozenset(
     f"{_KEYWORDS} {_WORDS_OF_GO} {_FUNCTIONS_OF_ARGO_CD} {_FUNCTIONS_OF_SPRIG}".split()
 )
-_NAME_IN_HELM: Final = {
+_NAME_IN_HELM: Final = frozendict() | {
     "normalize": 'include "normalize"',
     "fromJson": "mustFromJson",  # Helm replaces Sprig's fromJson by one that reads only mappings
 }

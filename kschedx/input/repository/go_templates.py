@@ -53,7 +53,7 @@ _FAILURE_OF_HELPER: Final = lazy_compile(r"\b(absent|no-value):((?:[0-9a-f]{2})+
 """Matches the message with which one of `HELPERS` fails. The second group is the subject."""
 _MAX_PLAIN_NUMBER: Final = 999_999
 """The largest number that is filled in without Helm. Go may print a larger one with an exponent."""
-_CHART: Final = {
+_CHART: Final = frozendict() | {
     CHART_FILE: b"{apiVersion: v2, name: set, version: 1.0.0}",
     "templates/_helpers": HELPERS,
     # Unlike `tpl`, `include` leaves the result as it is.

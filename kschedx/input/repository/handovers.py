@@ -7,8 +7,6 @@ has applied its own. A claim may so be deleted, and come back empty.
 Upstream: deleteObjects in kustomize-controller; finalizeApplicationDeletion in Argo CD.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from typing import Final
 
@@ -34,7 +32,7 @@ from kschedx.input.repository.repository import Repository
 _CLAIM: Final = "PersistentVolumeClaim"
 _KINDS_AT_STAKE: Final = (_CLAIM, "Namespace", "StatefulSet", "Deployment", "DaemonSet")
 """The kinds that lose data or service if they are deleted and created again, the worst first."""
-_HOW_TO_KEEP: Final = {
+_HOW_TO_KEEP: Final = frozendict() | {
     "Application": "remove the finalizer of the old Application",
     "ApplicationSet": "set syncPolicy.preserveResourcesOnDeletion in the ApplicationSet",
     "HelmRelease": "annotate these objects with helm.sh/resource-policy=keep",

@@ -9,8 +9,6 @@ A file's `repository_path` is its path in the user's repository. It is empty for
 downloaded, unpacked or generated, which the user cannot edit.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping, Sequence
 from functools import cached_property

@@ -8,8 +8,6 @@ the build has a *gap* and is rendered without that piece.
 Upstream: kustomize api/types/kustomization.go and api/internal/builtins (v5.8.1).
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping, Sequence
 from functools import cached_property

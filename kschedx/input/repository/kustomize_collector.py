@@ -9,8 +9,6 @@ makes the whole build fail is kept as its *refusal*.
 Upstream: kustomize api/types/kustomization.go and api/internal/builtins (v5.8.1).
 """
 
-from __future__ import annotations
-
 import hashlib
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager

@@ -11,8 +11,6 @@ the change.
 file. Its `failure_reason` is empty if rendering was not tried.
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence

@@ -9,8 +9,6 @@ A *build* is one run of kustomize or Helm, or a set of plain manifests. The *bas
 revision of --base-ref, with which the user's change is compared.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress

@@ -10,8 +10,6 @@ lead to a field. A *build* is one run of kustomize or Helm, or a set of plain ma
 *base* is the git revision of --base-ref.
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence

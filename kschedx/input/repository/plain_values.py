@@ -4,8 +4,6 @@ Such values lack the API server's defaults, and may have "3" for 3. So these fun
 lenient than those of model/api/json_patch.py. No function modifies its arguments.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from typing import Any
 

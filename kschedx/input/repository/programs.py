@@ -16,6 +16,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import Final
+lazy import resource
 
 from kschedx.input.repository.problems import RenderError, SetupError
 
@@ -26,7 +27,7 @@ MAX_INPUT_BYTES: Final = 256 << 20
 _MAX_ERROR_BYTES: Final = 1 << 16
 _ALWAYS_KEPT_VARIABLES: Final = ("PATH", "SYSTEMROOT", "TMPDIR")
 """The environment variables that even `empty_environment` passes on."""
-_GO_GC_SETTINGS: Final = {"GOGC": "400", "GOMEMLIMIT": "1GiB"}
+_GO_GC_SETTINGS: Final = frozendict() | {"GOGC": "400", "GOMEMLIMIT": "1GiB"}
 """Settings that make Go collect garbage less often, which is faster for such short programs."""
 _DROPPED_HELM_PREFIXES: Final = ("HELM_KUBE", "HELM_NAMESPACE", "HELM_DEBUG")
 """The prefixes of the user's environment variables that helm does not get."""
@@ -214,8 +215,6 @@ def _set_limits(pid: int) -> None:
     The limit of processor time ends the process even if kschedx itself has been killed.
     """
     if sys.platform == "linux":
-        import resource
-
         with suppress(OSError, ValueError):  # the process has ended, or has a lower limit
             resource.prlimit(pid, resource.RLIMIT_DATA, (MAX_MEMORY_BYTES, MAX_MEMORY_BYTES))
             seconds = (MAX_SECONDS + 1) * (os.cpu_count() or 1)

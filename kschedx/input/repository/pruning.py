@@ -6,8 +6,6 @@ deletion cascades. `old` is the rendering of the base, and `new` that of the wor
 None if the repository does not show it.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from kschedx.base.nested_values import mapping_or_empty, text_at, value_at

@@ -9,8 +9,6 @@ Application or ApplicationSet. A *reference* is a pattern of paths in which `*` 
 unknown, so `apps/{{ .name }}` becomes `apps/*`. A `Tree` is one version of the repository's files.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress

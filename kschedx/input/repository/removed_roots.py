@@ -6,8 +6,6 @@ searched for. Its objects count as deleted, unless they have moved to another *b
 run of kustomize or Helm, or a folder of manifests.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from functools import cached_property
 from posixpath import relpath

@@ -13,8 +13,6 @@ OutOfReachError means that kschedx cannot know an output, and RenderError that r
 which no values can be to blame.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence
@@ -43,12 +41,15 @@ from kschedx.input.repository.tree import Tree
 from kschedx.input.repository.unknown_values import has_only_defaults, with_one_empty_default_filled
 from kschedx.model.snapshot.snapshot import Source
 
-BUILDS_BY_DECLARATION_KIND: Final[Mapping[str, Callable[[Item, Source, Context], list[Build]]]] = {
-    "Application": argo_cd.builds_of_application,
-    "ApplicationSet": application_sets.builds_of_application_set,
-    "HelmRelease": flux_releases.builds_of_helm_release,
-    "Kustomization": flux.builds_of_kustomization,
-}
+BUILDS_BY_DECLARATION_KIND: Final[Mapping[str, Callable[[Item, Source, Context], list[Build]]]] = (
+    frozendict()
+    | {
+        "Application": argo_cd.builds_of_application,
+        "ApplicationSet": application_sets.builds_of_application_set,
+        "HelmRelease": flux_releases.builds_of_helm_release,
+        "Kustomization": flux.builds_of_kustomization,
+    }
+)
 """The functions that turn a declaration into builds. GITOPS_KINDS says what a declaration is."""
 _VALUE_KINDS: Final = ("ConfigMap", "Secret")
 """The kinds from which a declaration can take values or variables."""

@@ -9,8 +9,6 @@ With --base-ref, each root is also rendered at that git revision, the *base*, an
 the same in both versions are skipped where possible.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress

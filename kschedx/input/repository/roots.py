@@ -7,8 +7,6 @@ is an object of Flux or Argo CD that stands for further builds, and a `Tree` is 
 repository's files.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Hashable, Iterator, Sequence
 from contextlib import suppress

@@ -63,7 +63,7 @@ _ARGO_CD_SOURCE: Final = Fields(
     """name helm.passCredentials helm.skipCrds helm.skipTests helm.version
     kustomize.forceCommonAnnotations kustomize.forceCommonLabels kustomize.version""",
 )
-FIELDS: Final[Mapping[str, Fields]] = {
+FIELDS: Final[Mapping[str, Fields]] = frozendict() | {
     "Application": Fields(
         """destination.name destination.namespace destination.server project
         syncPolicy.automated.enabled syncPolicy.automated.prune syncPolicy.syncOptions

@@ -8,8 +8,6 @@ A *build* is one run of kustomize or Helm, or a folder of manifests. To keep the
 change fast, an unchanged build is run only if its files contain the right words.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterator, Sequence
 from functools import cached_property
 from posixpath import basename
@@ -40,7 +38,7 @@ from kschedx.model.snapshot.admission.requirements import requirements_of
 from kschedx.model.snapshot.kinds import ROLLED_OUT
 from kschedx.model.snapshot.snapshot import Source
 
-_POLICY_WORDS: Final = {
+_POLICY_WORDS: Final = frozendict() | {
     "LimitRange": "LimitRange",
     "ResourceQuota": "ResourceQuota",
     "Namespace": "pod-security.kubernetes.io/enforce",

@@ -6,8 +6,6 @@ put there: a call of `fail`. If the chart still renders, the line is switched of
 with other values then shows which of them switches it on.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterator, Sequence
 from difflib import SequenceMatcher
 from itertools import accumulate

@@ -7,8 +7,6 @@ pull request, so no path and no symbolic link can lead out of a tree.
 Paths are relative to the root, which is ".", and have forward slashes.
 """
 
-from __future__ import annotations
-
 import enum
 import os
 from collections.abc import Callable, Iterator, Mapping

@@ -49,7 +49,7 @@ def _without_suffix(value: str, operator: str, pattern: str) -> str:
     return value[:suffix_start]
 
 
-_STRING_OPERATIONS: Final[Mapping[str, Callable[..., str]]] = {
+_STRING_OPERATIONS: Final[Mapping[str, Callable[..., str]]] = frozendict() | {
     r"": lambda value: value,
     r"\^\^": str.upper,
     r",,": str.lower,

@@ -7,8 +7,6 @@ kustomization. `Workstation` fetches them.
 Only commands that read are run. What they print can hold secrets, and stays in memory.
 """
 
-from __future__ import annotations
-
 import json
 import os
 from collections.abc import Sequence
@@ -38,7 +36,9 @@ from kschedx.input.repository.tree import File, Tree, WorkTree
 from kschedx.model.api.release import Release
 from kschedx.model.snapshot.snapshot import Source
 
-_EMPTY_CHART: Final = {"Chart.yaml": b"{apiVersion: v2, name: objects, version: 1.0.0}"}
+_EMPTY_CHART: Final = frozendict() | {
+    "Chart.yaml": b"{apiVersion: v2, name: objects, version: 1.0.0}"
+}
 
 
 class Workstation:

@@ -10,8 +10,6 @@ braces and brackets. A `YamlNode` is a value with its offsets in the text. Its `
 it is an entry of a mapping. ABSENT stands for a value that does not exist.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterator

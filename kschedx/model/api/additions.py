@@ -1,9 +1,9 @@
 """What mutating admission adds to a simulated pod, and the evidence for it."""
 
 import enum
-from typing import Final
+from typing import Final, cast
 
-from kschedx.model.api.meta import Struct
+from kschedx.model.api.facts import PodFact
 from kschedx.model.api.pod import Pod, PodTemplate, ResourceRequirements
 
 
@@ -39,7 +39,7 @@ _ASSUMED_SOURCES: Final = (
 """The sources that are not certain, so that answers state their additions as assumptions."""
 
 
-class Addition(Struct, frozen=True):
+class Addition(PodFact, frozen=True):
     """An injected container, the changed resources of a container, or a placement rule."""
 
     source: AdditionSource
@@ -64,10 +64,15 @@ class Addition(Struct, frozen=True):
         return bool(self.container) and self.written is None
 
 
-class RealPod(Struct, frozen=True):
+class RealPod(PodFact, frozen=True):
     """The question and the answer of a server-side dry run of a pod."""
 
     template: PodTemplate
     """The template that was sent. A command-line option may change the workload's afterwards."""
     pod: Pod
     """The pod that the API server has returned."""
+
+
+def real_pod_of(pod: Pod) -> RealPod | None:
+    """Return the dry run of the template that a simulated pod was made from, if there was one."""
+    return cast("RealPod | None", pod.metadata.facts.real_pod)

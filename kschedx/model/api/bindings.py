@@ -5,7 +5,8 @@ Upstream: api/rbac/v1 (v0.35.4).
 
 from msgspec.structs import force_setattr
 
-from kschedx.model.api.meta import Object, Struct
+from kschedx.model.api.meta import Object
+from kschedx.model.api.struct import Struct
 
 
 class BindingSubject(Struct, frozen=True):

@@ -6,19 +6,18 @@ template and keeps its other differences.
 """
 
 from typing import Any, cast
+lazy import hashlib
 
 import msgspec
 
 from kschedx.base.record import replace
 from kschedx.model.api.facts import NO_FACTS, ObjectFacts
-from kschedx.model.api.meta import Struct
 from kschedx.model.api.pod import PodTemplate
+from kschedx.model.api.struct import Struct
 
 
 def fingerprint(item: Struct) -> str:
     """Return a short hash of the value. Fields that have their default do not affect it."""
-    import hashlib  # it loads OpenSSL, which most commands do not need
-
     return hashlib.sha256(msgspec.json.encode(item, order="sorted")).hexdigest()[:10]
 
 

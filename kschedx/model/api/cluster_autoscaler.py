@@ -9,7 +9,7 @@ Upstream: kubernetes/autoscaler clusterstate/api (YAML since 1.30).
 
 from typing import Final
 
-from kschedx.model.api.meta import Struct
+from kschedx.model.api.struct import Struct
 
 STATUS_CONFIG_MAP: Final = "cluster-autoscaler-status"
 """The ConfigMap in which Cluster Autoscaler stores its status, under the key "status"."""

@@ -19,11 +19,11 @@ import msgspec.inspect as types
 from kschedx.base.nested_values import split_pointer
 from kschedx.base.record import Record
 from kschedx.model.api.facts import FACTS_KEY
-from kschedx.model.api.meta import Struct
 from kschedx.model.api.numbers import MAX_INT32
 from kschedx.model.api.quantity import bare_suffix_as_zero, is_quantity
+from kschedx.model.api.struct import Struct
 
-BOOLEAN_WORDS: Final = {
+BOOLEAN_WORDS: Final = frozendict() | {
     **dict.fromkeys(("y", "Y", "yes", "Yes", "YES", "on", "On", "ON"), True),
     **dict.fromkeys(("n", "N", "no", "No", "NO", "off", "Off", "OFF"), False),
 }
@@ -36,7 +36,7 @@ class LongNumber(Record):
     text: str
 
 
-_JSON_TYPES: Final[Mapping[type[types.Type], tuple[str, tuple[type, ...]]]] = {
+_JSON_TYPES: Final[Mapping[type[types.Type], tuple[str, tuple[type, ...]]]] = frozendict() | {
     types.StrType: ("a string", (str,)),
     types.IntType: ("an integer", (int,)),
     types.BoolType: ("a boolean", (bool,)),
@@ -45,7 +45,7 @@ _JSON_TYPES: Final[Mapping[type[types.Type], tuple[str, tuple[type, ...]]]] = {
     types.StructType: ("an object", (dict,)),
 }
 """For each field type, its description in error messages and the Python types it accepts."""
-_TYPE_DESCRIPTIONS: Final = {
+_TYPE_DESCRIPTIONS: Final = frozendict() | {
     str: "a string",
     int: "a number",
     float: "a number",

@@ -11,9 +11,10 @@ from typing import Final, Self
 
 import msgspec
 
-from kschedx.model.api.meta import Object, ObjectMeta, StringMap, Struct
+from kschedx.model.api.meta import Object, ObjectMeta, StringMap
 from kschedx.model.api.numbers import Int32
 from kschedx.model.api.other_object import GenericStatus
+from kschedx.model.api.struct import Struct
 
 
 class ConfigMap(Object, frozen=True, kw_only=True):

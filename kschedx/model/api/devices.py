@@ -13,12 +13,13 @@ from typing import Final
 
 import msgspec
 
-from kschedx.model.api.meta import Object, ObjectMeta, Struct
+from kschedx.model.api.meta import Object, ObjectMeta
 from kschedx.model.api.node import Taint
 from kschedx.model.api.numbers import Int64
 from kschedx.model.api.pod import Toleration
 from kschedx.model.api.quantity import Quantity
 from kschedx.model.api.selectors import NodeSelector
+from kschedx.model.api.struct import Struct
 
 # The values of a request's `allocationMode`.
 EXACT_COUNT: Final = "ExactCount"

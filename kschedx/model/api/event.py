@@ -6,9 +6,10 @@ fields. The properties of `Event` read whichever of these fields is set.
 Upstream: api/core/v1/types.go (v1.35.4).
 """
 
-from kschedx.model.api.meta import Object, Struct
+from kschedx.model.api.meta import Object
 from kschedx.model.api.numbers import Int32
 from kschedx.model.api.storage import ObjectReference
+from kschedx.model.api.struct import Struct
 
 
 class EventSource(Struct, frozen=True):

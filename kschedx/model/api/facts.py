@@ -11,25 +11,23 @@ that stand for a change.
 from __future__ import annotations
 
 import enum
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from kschedx.base.record import Record
-
-if TYPE_CHECKING:
-    from kschedx.model.api.additions import Addition, RealPod
-    from kschedx.model.api.pod_links import PodLinks
-    from kschedx.model.api.saved_facts import (
-        FieldOwners,
-        LastChange,
-        ManagerWrite,
-        Reference,
-        ReplicaGrowth,
-        RequiredObject,
-        ScalerStatus,
-        ScalingStep,
-        StartSettings,
-        TemplateFacts,
-    )
+from kschedx.model.api.struct import Struct
+lazy from kschedx.model.api.pod_links import PodLinks
+lazy from kschedx.model.api.saved_facts import (
+    FieldOwners,
+    LastChange,
+    ManagerWrite,
+    Reference,
+    ReplicaGrowth,
+    RequiredObject,
+    ScalerStatus,
+    ScalingStep,
+    StartSettings,
+    TemplateFacts,
+)
 
 FACTS_KEY: Final = "(facts)"
 """The key under which msgspec encodes the facts. No Kubernetes field or label has such a name."""
@@ -39,6 +37,10 @@ class Undecodable:
     """A type of field that msgspec refuses to fill from JSON or YAML, and does not look into."""
 
     __slots__ = ()
+
+
+class PodFact(Struct, frozen=True):
+    """The base class of the facts that have parts of a pod, which itself has facts."""
 
 
 class ManifestGap(enum.Enum):
@@ -131,13 +133,13 @@ class ObjectFacts(Record, Undecodable, kw_only=True, omit_defaults=True):
 
     is_draft: bool = False
     """Whether a CI pipeline may still fill in the image and the references of this template."""
-    real_pod: RealPod | None = None
-    """The pod that a server-side dry run has returned for a template."""
+    real_pod: PodFact | None = None
+    """The pod that a server-side dry run has returned for a template. Use `real_pod_of`."""
     restored_revision: RestoredRevision | None = None
     possible_revision: str = ""
     """A revision whose template a written workload has as far as the incomplete input shows."""
-    additions: tuple[Addition, ...] = ()
-    """What admission has added to a simulated pod."""
+    additions: tuple[PodFact, ...] = ()
+    """What admission has added to a simulated pod. Read it with `additions_of`."""
     has_unknown_driver: bool = False
     """Whether the provisioner of a simulated volume may or may not be a CSI driver."""
     unknown_fields: UnknownFields | None = None

@@ -29,7 +29,7 @@ REPLAYED_GATES: Final = frozenset(
 )
 """The gates whose effect kschedx reproduces, both when they are on and when they are off."""
 
-DEVICE_GATES: Final[Mapping[str, Container[int]]] = {
+DEVICE_GATES: Final[Mapping[str, Container[int]]] = frozendict() | {
     "DRADerivedAttributes": (),
     "DRADeviceCompatibilityGroups": (),
     "DRAExtendedResourceCapacity": (),
@@ -54,7 +54,7 @@ _GROUP_GATES: Final = ("GangScheduling", "GenericWorkload")
 RELEVANT_GATES: Final = REPLAYED_GATES.union(DEVICE_GATES, _GROUP_GATES, [RESIZE_PREEMPTION_GATE])
 """The gates that affect scheduling and that a user can set."""
 
-REFUSED_GATE_VALUES: Final[Mapping[str, bool]] = {
+REFUSED_GATE_VALUES: Final[Mapping[str, bool]] = frozendict() | {
     "AllAlpha": True,
     "AllBeta": True,
     "LogarithmicScaleDown": False,
@@ -67,7 +67,7 @@ REFUSED_GATE_VALUES: Final[Mapping[str, bool]] = {
 None of these values is a default.
 """
 
-GATE_HISTORIES: Final[Mapping[str, str]] = {
+GATE_HISTORIES: Final[Mapping[str, str]] = frozendict() | {
     gate: states
     # A row of the table is a string of states, followed by one or more lines of gate names.
     for states, gates in re.findall(r"(?m)^([-01tf]+)((?: .+\n)+)", TABLE)

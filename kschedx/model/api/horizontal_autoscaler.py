@@ -8,8 +8,9 @@ Upstream: api/autoscaling/v1 and v2 (v1.35.4), which share these fields except f
 
 import msgspec
 
-from kschedx.model.api.meta import Object, Struct
+from kschedx.model.api.meta import Object
 from kschedx.model.api.numbers import Int32
+from kschedx.model.api.struct import Struct
 
 
 class ScaleTarget(Struct, frozen=True):

@@ -15,7 +15,8 @@ import msgspec
 
 from kschedx.base.nested_values import address_of_pointer, escape_key, split_pointer
 from kschedx.model.api.facts import FACTS_KEY
-from kschedx.model.api.meta import ObjectMeta, Struct
+from kschedx.model.api.meta import ObjectMeta
+from kschedx.model.api.struct import Struct
 
 Operation = Mapping[str, Any]
 """One operation of a patch, such as {"op": "replace", "path": "/spec/replicas", "value": 3}."""

@@ -15,11 +15,12 @@ from typing import Final, Self
 import msgspec
 
 from kschedx.base.record import replace
-from kschedx.model.api.meta import Condition, Object, ObjectMeta, Struct
+from kschedx.model.api.meta import Condition, Object, ObjectMeta
 from kschedx.model.api.node import Taint
 from kschedx.model.api.numbers import Int32
 from kschedx.model.api.quantity import Quantity
 from kschedx.model.api.selectors import NodeSelectorRequirement
+from kschedx.model.api.struct import Struct
 
 Amounts = dict[str, Quantity]
 

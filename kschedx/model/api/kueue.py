@@ -11,11 +11,12 @@ Differences: only the fields that affect admission. The defaults are those of Ku
 
 from typing import Final
 
-from kschedx.model.api.meta import Condition, LabelSelector, Object, StringMap, Struct
+from kschedx.model.api.meta import Condition, LabelSelector, Object, StringMap
 from kschedx.model.api.node import Taint
 from kschedx.model.api.numbers import Int32
 from kschedx.model.api.pod import PodTemplate, ResourceList, Toleration
 from kschedx.model.api.quantity import Quantity
+from kschedx.model.api.struct import Struct
 
 NEVER: Final = "Never"
 """The preemption policy that forbids preemption."""
@@ -286,7 +287,7 @@ class KueueSettings(Struct, frozen=True):
     integrations: Integrations = Integrations()
 
 
-ADMISSION_GATES: Final = {
+ADMISSION_GATES: Final = frozendict() | {
     **dict.fromkeys(
         (
             "AdmissionGatedBy",

@@ -126,7 +126,7 @@ def invalid_value_error(
     return f"{field}: Invalid value: {shown}: {detail}"
 
 
-_ESCAPES: Final = {
+_ESCAPES: Final = frozendict() | {
     '"': '\\"',
     "\\": "\\\\",
     "\a": "\\a",

@@ -5,8 +5,9 @@ A Lease that has not been renewed in time shows that its holder has stopped work
 Upstream: api/coordination/v1 (v1.35.4).
 """
 
-from kschedx.model.api.meta import Object, Struct
+from kschedx.model.api.meta import Object
 from kschedx.model.api.numbers import Int32
+from kschedx.model.api.struct import Struct
 
 NODE_LEASE_NAMESPACE = "kube-node-lease"
 """The namespace of the kubelets' heartbeats. Any other Lease is treated as a leader election."""

@@ -1,35 +1,24 @@
-"""The parts that all Kubernetes objects share, and the base classes of kschedx's API types.
-
-`Object` is the base class of whole objects, such as a Pod. `Struct` is the base class of all API
-types, including parts such as a container. msgspec decodes them directly from Kubernetes' JSON.
+"""The parts that all Kubernetes objects share, and `Object`, the base class of such objects.
 
 Upstream: apimachinery pkg/apis/meta/v1/types.go (v0.35.4).
 Differences: only fields that affect scheduling; unknown fields are ignored.
 """
 
 from functools import lru_cache
-from typing import TYPE_CHECKING, Any, ClassVar, Final, Protocol
+from typing import Any, ClassVar, Final, Protocol
 
 import msgspec
 
 from kschedx.model.api.facts import FACTS_KEY, NO_FACTS, ObjectFacts, Undecodable
 from kschedx.model.api.numbers import Int32, Int64
+from kschedx.model.api.struct import Struct
 
 IntOrString = Int32 | str
 StringMap = dict[str, str]
 DEFAULT_NAMESPACE: Final = "default"
 
-if TYPE_CHECKING:
-    _Facts = ObjectFacts
-else:
-    _Facts = Undecodable  # what msgspec sees, so that no input can set a fact
 
-
-class Struct(msgspec.Struct, frozen=True, rename="camel", omit_defaults=True, gc=False):
-    """Base class of API types: immutable, and encoded as camelCase JSON without default values."""
-
-
-OWNER_GROUPS: Final = {
+OWNER_GROUPS: Final = frozendict() | {
     "CloneSet": "apps.kruise.io",
     "DaemonSet": "apps",
     "Deployment": "apps",
@@ -86,7 +75,7 @@ class ObjectMeta(Struct, frozen=True):
     generate_name: str = ""
     generation: Int64 = 0
     resource_version: str = ""
-    facts: _Facts = msgspec.field(default=NO_FACTS, name=FACTS_KEY)
+    facts: ObjectFacts = msgspec.field(default=NO_FACTS, name=FACTS_KEY)
     """What kschedx knows about the object. Set it with `with_facts`."""
 
     @property
@@ -100,6 +89,10 @@ class ObjectMeta(Struct, frozen=True):
                 kind = kind_name(owner.api_version, owner.kind)
                 return owner if kind == owner.kind else msgspec.structs.replace(owner, kind=kind)
         return None
+
+
+# msgspec reads this when it builds a decoder, so no input can set a fact.
+ObjectMeta.__annotations__["facts"] = Undecodable
 
 
 class HasMetadata(Protocol):

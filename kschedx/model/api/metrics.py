@@ -9,8 +9,9 @@ Upstream: metrics/pkg/apis/metrics/v1beta1, as metrics-server fills it in pkg/st
 from typing import Self
 
 from kschedx.base.record import replace
-from kschedx.model.api.meta import Object, ObjectMeta, Struct
+from kschedx.model.api.meta import Object, ObjectMeta
 from kschedx.model.api.pod import ResourceList
+from kschedx.model.api.struct import Struct
 
 
 class ContainerMetrics(Struct, frozen=True):

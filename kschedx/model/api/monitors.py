@@ -5,8 +5,9 @@ Only the fields with which a monitor finds its targets are declared.
 Upstream: prometheus-operator pkg/apis/monitoring/v1 (v0.86).
 """
 
-from kschedx.model.api.meta import IntOrString, LabelSelector, Object, Struct
+from kschedx.model.api.meta import IntOrString, LabelSelector, Object
 from kschedx.model.api.numbers import Int32
+from kschedx.model.api.struct import Struct
 
 
 class MonitoredNamespaces(Struct, frozen=True):

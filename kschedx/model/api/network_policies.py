@@ -9,8 +9,9 @@ pkg/apis/projectcalico/v3 (v3.30).
 import msgspec
 from msgspec.structs import force_setattr
 
-from kschedx.model.api.meta import IntOrString, LabelSelector, Object, Struct
+from kschedx.model.api.meta import IntOrString, LabelSelector, Object
 from kschedx.model.api.numbers import Int32
+from kschedx.model.api.struct import Struct
 
 
 class IPBlock(Struct, frozen=True):

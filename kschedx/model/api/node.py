@@ -13,9 +13,10 @@ from msgspec.structs import force_setattr
 
 from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.record import replace
-from kschedx.model.api.meta import Condition, Object, StringMap, Struct
+from kschedx.model.api.meta import Condition, Object, StringMap
 from kschedx.model.api.numbers import Int64
 from kschedx.model.api.quantity import Quantity
+from kschedx.model.api.struct import Struct
 
 NO_SCHEDULE: Final = "NoSchedule"
 NO_EXECUTE: Final = "NoExecute"

@@ -32,7 +32,7 @@ _KIND_FIELD: Final = lazy_compile(
 """Matches a field that is called after a kind, such as `secret` and `ingressClassName`."""
 _SERVICE_HOST: Final = lazy_compile(r"([a-z0-9-]+)(?:\.([a-z0-9-]+)\.svc(?:\.cluster\.local)?)?")
 _SELECTOR_FIELD: Final = lazy_compile(r"(.+?)Selectors?")
-_KIND_BY_FIELD: Final = {
+_KIND_BY_FIELD: Final = frozendict() | {
     ("", "claimName"): "PersistentVolumeClaim",
     ("", "existingClaim"): "PersistentVolumeClaim",
     ("", "existingSecret"): "Secret",
@@ -57,7 +57,7 @@ _KIND_BY_FIELD: Final = {
     ("traefik.io", "options"): "TLSOption",
 }
 """The kind that a field names, by API group ("" for any). If it is empty, the field states it."""
-_KIND_BY_ANNOTATION: Final = {
+_KIND_BY_ANNOTATION: Final = frozendict() | {
     "cert-manager.io/cluster-issuer": "ClusterIssuer",
     "cert-manager.io/inject-ca-from": "Certificate",
     "cert-manager.io/inject-ca-from-secret": "Secret",

@@ -6,15 +6,11 @@ references here. A `DeferredClass`, such as `POD_GROUP`, names a class and impor
 when its `value` is read.
 """
 
-from __future__ import annotations
-
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
 from kschedx.base.deferred import DeferredClass
 from kschedx.model.api.meta import Object
-
-if TYPE_CHECKING:
-    from kschedx.model.api import devices, kueue, volcano
+lazy from kschedx.model.api import devices, kueue, volcano
 
 VOLCANO: Final = "volcano"
 """The schedulerName that selects Volcano."""

@@ -4,8 +4,9 @@ An example is the custom resource of an operator that owns pods. kschedx does no
 its phase and conditions may still say why its pods are missing or stuck.
 """
 
-from kschedx.model.api.meta import Object, Struct
+from kschedx.model.api.meta import Object
 from kschedx.model.api.numbers import Int64
+from kschedx.model.api.struct import Struct
 from kschedx.model.api.workloads.workload import WorkloadCondition
 
 

@@ -12,9 +12,9 @@ from typing import Annotated, Any, Final
 import msgspec
 
 from kschedx.base.errors import KschedxError
-from kschedx.model.api.meta import Struct
 from kschedx.model.api.numbers import Int32, Int64
 from kschedx.model.api.pod import NodeAffinity, TopologySpreadConstraint
+from kschedx.model.api.struct import Struct
 
 
 class PluginArgs(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):

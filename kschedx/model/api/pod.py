@@ -15,11 +15,12 @@ import msgspec
 from msgspec.structs import force_setattr
 
 from kschedx.base.record import replace
-from kschedx.model.api.meta import Condition, LabelSelector, Object, ObjectMeta, StringMap, Struct
+from kschedx.model.api.meta import Condition, LabelSelector, Object, ObjectMeta, StringMap
 from kschedx.model.api.numbers import Int32, Int64
 from kschedx.model.api.quantity import Quantity, is_quantity
 from kschedx.model.api.selectors import NodeSelector, PreferredSchedulingTerm
 from kschedx.model.api.storage import PersistentVolumeClaimTemplate
+from kschedx.model.api.struct import Struct
 
 ResourceList = dict[str, Quantity]
 

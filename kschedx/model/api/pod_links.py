@@ -7,7 +7,7 @@ what they say. The ports of probes are in `StartSettings`, and the declared port
 
 from typing import Literal
 
-from kschedx.model.api.meta import Struct
+from kschedx.model.api.struct import Struct
 
 AddressForm = Literal["full", "url", "short"]
 """How clearly a text names a Service.

@@ -9,9 +9,10 @@ Upstream: api/policy/v1, api/core/v1 (v1.35.4).
 
 from typing import Final
 
-from kschedx.model.api.meta import IntOrString, LabelSelector, Object, Struct
+from kschedx.model.api.meta import IntOrString, LabelSelector, Object
 from kschedx.model.api.numbers import Int32, Int64
 from kschedx.model.api.quantity import Quantity
+from kschedx.model.api.struct import Struct
 
 STORAGE_CLASS_QUOTA_INFIX: Final = ".storageclass.storage.k8s.io/"
 """The middle part of a quota's resource name that applies to only one StorageClass.

@@ -32,9 +32,9 @@ PODS: Final = "pods"
 HUGEPAGES: Final = "hugepages-"
 """The start of the resource name for each size of huge pages."""
 
-BINARY_SUFFIXES: Final = {"Ki": 10, "Mi": 20, "Gi": 30, "Ti": 40, "Pi": 50, "Ei": 60}
+BINARY_SUFFIXES: Final = frozendict() | {"Ki": 10, "Mi": 20, "Gi": 30, "Ti": 40, "Pi": 50, "Ei": 60}
 """The power of 2 that each binary suffix stands for."""
-DECIMAL_SUFFIXES: Final = {
+DECIMAL_SUFFIXES: Final = frozendict() | {
     "n": -9,
     "u": -6,
     "m": -3,
@@ -46,7 +46,16 @@ DECIMAL_SUFFIXES: Final = {
     "E": 18,
 }
 """The power of 10 that each decimal suffix stands for."""
-_STORED_SUFFIXES: Final = {"E": 18, "P": 15, "T": 12, "G": 9, "M": 6, "k": 3, "": 0, "m": -3}
+_STORED_SUFFIXES: Final = frozendict() | {
+    "E": 18,
+    "P": 15,
+    "T": 12,
+    "G": 9,
+    "M": 6,
+    "k": 3,
+    "": 0,
+    "m": -3,
+}
 """The decimal suffixes that `format_as_stored` uses, largest first, with their powers of 10."""
 _NANO_DIGITS: Final = 9
 _MAX_DIGITS: Final = 100

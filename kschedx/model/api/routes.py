@@ -8,8 +8,9 @@ Upstream: api/networking/v1 (v0.35.4); gateway-api apis/v1 (v1.4).
 from collections.abc import Iterator
 
 from kschedx.base.nested_values import Address
-from kschedx.model.api.meta import Object, Struct
+from kschedx.model.api.meta import Object
 from kschedx.model.api.numbers import Int32
+from kschedx.model.api.struct import Struct
 
 
 class ServiceBackendPort(Struct, frozen=True):

@@ -13,14 +13,14 @@ from typing import Any, Final, Self
 from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.nested_values import Address
 from kschedx.base.record import replace
-from kschedx.model.api.meta import Struct
 from kschedx.model.api.quantity import Quantity, is_quantity, to_milli
+from kschedx.model.api.struct import Struct
 
 UTILIZATION: Final = "averageUtilization"
 AVERAGE: Final = "averageValue"
 HIDDEN_VALUE: Final = "..."
 """The stand-in for a value that may be a secret, such as that of an environment variable."""
-_AFFINITIES: Final = {
+_AFFINITIES: Final = frozendict() | {
     "nodeAffinity": "node affinity",
     "podAffinity": "pod affinity",
     "podAntiAffinity": "anti-affinity",

@@ -13,8 +13,8 @@ from typing import Any
 import msgspec
 
 from kschedx.base.errors import KschedxError
-from kschedx.model.api.meta import Struct
 from kschedx.model.api.numbers import Int64
+from kschedx.model.api.struct import Struct
 
 
 class ServiceAffinity(Struct, frozen=True):

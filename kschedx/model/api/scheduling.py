@@ -8,13 +8,17 @@ Upstream: api/scheduling/v1, api/node/v1 (v1.35.4); for gangs, api/scheduling (v
 
 from typing import Final
 
-from kschedx.model.api.meta import Condition, Object, StringMap, Struct
+from kschedx.model.api.meta import Condition, Object, StringMap
 from kschedx.model.api.numbers import Int32
 from kschedx.model.api.pod import ResourceList, Toleration
+from kschedx.model.api.struct import Struct
 
 PREEMPT_NEVER = "Never"
 """The preemptionPolicy of pods that never preempt other pods."""
-SYSTEM_PRIORITIES = {"system-node-critical": 2000001000, "system-cluster-critical": 2000000000}
+SYSTEM_PRIORITIES = frozendict() | {
+    "system-node-critical": 2000001000,
+    "system-cluster-critical": 2000000000,
+}
 """The values of the two PriorityClasses that every cluster has."""
 
 

@@ -9,12 +9,11 @@ tests.judges.api_fields` generates that table from the API's OpenAPI schemas. `g
 has the fields of the objects of Argo CD and Flux, in the same format.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from functools import cache, cached_property
 from typing import Any, Final
+lazy import pkgutil
 
 from kschedx.base.record import Record, replace
 
@@ -136,8 +135,6 @@ def _gitops_fields_by_type() -> dict[str, str]:
 @cache
 def read_generated_table(module: str, table: str) -> list[list[str]]:
     """Return the rows of the tab-separated file `table`, which is in the folder of `module`."""
-    import pkgutil  # importlib.resources takes longer to import than the table takes to read
-
     package = module.rpartition(".")[0]
     text = (pkgutil.get_data(package, table) or b"").decode()
     return [line.split("\t") for line in text.splitlines()]

@@ -27,8 +27,9 @@ from kschedx.model.api.label_syntax import (
     label_key_error,
     label_value_error,
 )
-from kschedx.model.api.meta import LabelSelector, LabelSelectorRequirement, Struct
+from kschedx.model.api.meta import LabelSelector, LabelSelectorRequirement
 from kschedx.model.api.numbers import Int32, parse_integer
+from kschedx.model.api.struct import Struct
 
 IN: Final = "In"
 NOT_IN: Final = "NotIn"

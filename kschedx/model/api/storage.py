@@ -11,10 +11,11 @@ from typing import Final
 
 import msgspec
 
-from kschedx.model.api.meta import LabelSelector, Object, ObjectMeta, Struct
+from kschedx.model.api.meta import LabelSelector, Object, ObjectMeta
 from kschedx.model.api.numbers import Int64
 from kschedx.model.api.quantity import Quantity
 from kschedx.model.api.selectors import NodeSelector
+from kschedx.model.api.struct import Struct
 
 # The values of a StorageClass's `volumeBindingMode`.
 WAIT_FOR_FIRST_CONSUMER = "WaitForFirstConsumer"

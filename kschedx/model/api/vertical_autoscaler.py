@@ -15,10 +15,11 @@ from typing import Final, NamedTuple, Self
 from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.record import replace
 from kschedx.model.api.horizontal_autoscaler import ScaleTarget
-from kschedx.model.api.meta import Object, Struct
+from kschedx.model.api.meta import Object
 from kschedx.model.api.numbers import Int32
 from kschedx.model.api.pod import Pod, ResourceList
 from kschedx.model.api.quantity import CPU, MEMORY, Quantity, scheduler_amount, to_nano
+from kschedx.model.api.struct import Struct
 
 VPA_UPDATES: Final = "vpaUpdates"
 """The annotation that lists what a VerticalPodAutoscaler has set in a pod."""

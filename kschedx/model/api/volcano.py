@@ -11,9 +11,10 @@ these defaults.
 
 from typing import Final
 
-from kschedx.model.api.meta import Condition, LabelSelector, Object, Struct
+from kschedx.model.api.meta import Condition, LabelSelector, Object
 from kschedx.model.api.numbers import Int32
 from kschedx.model.api.pod import PodTemplate, ResourceList
+from kschedx.model.api.struct import Struct
 
 GROUP_ANNOTATION: Final = "scheduling.k8s.io/group-name"
 """Annotation that names the PodGroup of a pod."""
@@ -31,7 +32,10 @@ ACTIONS: Final = (
     "gangreclaim",
 )
 """Names of the actions, the steps of a scheduling cycle, that Volcano's configuration can list."""
-VICTIM_SWITCHES: Final = {"preempt": "enablePreemptable", "reclaim": "enableReclaimable"}
+VICTIM_SWITCHES: Final = frozendict() | {
+    "preempt": "enablePreemptable",
+    "reclaim": "enableReclaimable",
+}
 """The setting that gives a plugin a say in the victims of each action that evicts."""
 PLUGINS: Final = (
     "priority",

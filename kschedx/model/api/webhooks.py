@@ -9,8 +9,9 @@ Upstream: api/admissionregistration/v1 (v1.35.4).
 from collections.abc import Collection, Mapping
 from typing import NamedTuple
 
-from kschedx.model.api.meta import LabelSelector, Object, Struct
+from kschedx.model.api.meta import LabelSelector, Object
 from kschedx.model.api.selectors import EXISTS, IN, may_match
+from kschedx.model.api.struct import Struct
 
 
 class AdmissionRequest(NamedTuple):

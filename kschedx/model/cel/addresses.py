@@ -9,8 +9,6 @@ Differences: errors do not say why a string is invalid. Unusual URLs are not eva
 for names, such as dns1123Label, are evaluated, and only for valid names.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 from ipaddress import IPv4Address, IPv4Network, IPv6Address, IPv6Network, ip_address, ip_interface
@@ -28,7 +26,7 @@ _SIMPLE_URL: Final = lazy_compile(
 )
 """The URLs that are evaluated: scheme://host:port/path, with no user, query or escapes."""
 _DNS_LABEL: Final = r"[a-z0-9](?:[-a-z0-9]{0,61}[a-z0-9])?"
-_FORMAT_PATTERNS: Final = {
+_FORMAT_PATTERNS: Final = frozendict() | {
     "dns1123Label": _DNS_LABEL,
     "dns1123Subdomain": (
         r"(?=.{1,253}$)[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*"

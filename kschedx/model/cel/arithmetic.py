@@ -9,8 +9,6 @@ Upstream: cel-go common/stdlib/standard.go, common/types (v0.26.0).
 Differences: double() does not accept hexadecimal strings.
 """
 
-from __future__ import annotations
-
 import math
 import re
 from collections.abc import Callable
@@ -46,7 +44,7 @@ _TYPES_WITH_METHODS: Final = (str, Duration, Timestamp)
 For operands of these types, the "no such overload" error does not name the operator.
 """
 _NUMBER_TYPES: Final = (int, Uint, float)
-_FIRST_OPERAND_TYPES: Final[dict[str, tuple[type, ...]]] = {
+_FIRST_OPERAND_TYPES: Final[frozendict[str, tuple[type, ...]]] = frozendict() | {
     "_+_": (*_NUMBER_TYPES, str, bytes, list, Duration, Timestamp),
     "_-_": (*_NUMBER_TYPES, Duration, Timestamp),
     "_*_": _NUMBER_TYPES,
@@ -115,14 +113,14 @@ def _divide_floats(a: float, b: float) -> float:
     return math.copysign(math.inf, a) * math.copysign(1, b)
 
 
-_INTEGER_OPERATIONS: Final[dict[str, Callable[[int, int], int]]] = {
+_INTEGER_OPERATIONS: Final[frozendict[str, Callable[[int, int], int]]] = frozendict() | {
     "_+_": lambda a, b: a + b,
     "_-_": lambda a, b: a - b,
     "_*_": lambda a, b: a * b,
     "_/_": _divide,
     "_%_": _remainder,
 }
-_FLOAT_OPERATIONS: Final[dict[str, Callable[[float, float], float]]] = {
+_FLOAT_OPERATIONS: Final[frozendict[str, Callable[[float, float], float]]] = frozendict() | {
     "_+_": lambda a, b: a + b,
     "_-_": lambda a, b: a - b,
     "_*_": lambda a, b: a * b,
@@ -181,7 +179,7 @@ def _is_member(value: object, container: object) -> bool:
     raise EvaluationError(NO_OVERLOAD)
 
 
-BINARY_OPERATORS: Final[dict[str, Callable[[object, object], object]]] = {
+BINARY_OPERATORS: Final[frozendict[str, Callable[[object, object], object]]] = frozendict() | {
     "_==_": equal,
     "_!=_": _not_equal,
     "@in": _is_member,
@@ -208,7 +206,10 @@ def _logical_not(value: object) -> object:
     return not value
 
 
-UNARY_OPERATORS: Final[dict[str, Callable[[object], object]]] = {"-_": _negate, "!_": _logical_not}
+UNARY_OPERATORS: Final[frozendict[str, Callable[[object], object]]] = frozendict() | {
+    "-_": _negate,
+    "!_": _logical_not,
+}
 
 
 def convert(value: object, to: str) -> object:

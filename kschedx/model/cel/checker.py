@@ -48,7 +48,7 @@ _TYPE_NAMES: Final = [
     "google.protobuf.Duration",
     "google.protobuf.Timestamp",
 ]
-VARIABLES: Final = {name: Type("type", (Type(name),)) for name in _TYPE_NAMES}
+VARIABLES: Final = frozendict() | {name: Type("type", (Type(name),)) for name in _TYPE_NAMES}
 """The types of the predefined variables, which name types, like `int` in `type(x) == int`."""
 _OPTIONAL: Final = "optional_type"
 

@@ -14,8 +14,6 @@ Upstream: cel-go interpreter/planner.go, interpretable.go, attributes.go, decora
 Differences: none.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from typing import Final, NamedTuple
 

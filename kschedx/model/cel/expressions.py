@@ -49,7 +49,7 @@ def compile_expression(text: str, variables: tuple[str, ...]) -> Expression:
         if tree is None:
             raise NotEvaluatedError("the expression cannot be parsed")
         checker = Checker(DYN, NEWEST_MINOR)
-        checked = checker.infer_types(tree, VARIABLES | dict.fromkeys(variables, DYN))
+        checked = checker.infer_types(tree, dict(VARIABLES) | dict.fromkeys(variables, DYN))
         if checked.errors:
             raise NotEvaluatedError(checked.errors[0].problem)
         return Expression(Planner(checked).plan(tree), frozenset(_names_in(tree)))

@@ -10,8 +10,6 @@ common/stdlib/standard.go, cel/library.go, ext/strings.go, ext/lists.go, ext/set
 Differences: functions without an implementation are type-checked, but not evaluated.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Final
 
@@ -171,7 +169,7 @@ def _unwrap_optionals(items: list[object]) -> list[object]:
 
 _COMPARE_TO_TYPES: Final = ["kubernetes.Quantity", "kubernetes.Semver"]
 """The types that are ordered by methods such as compareTo(), and not by `<`."""
-_CONVERSIONS: Final = {
+_CONVERSIONS: Final = frozendict() | {
     "int": "int double duration string timestamp uint",
     "uint": "uint double int string",
     "double": "double int string uint",
@@ -293,7 +291,7 @@ FUNCTIONS: Final = _build_table(
 """The overloads of every CEL function and operator, by name."""
 
 
-ADDED_IN_MINOR: Final = {"includes": 36}
+ADDED_IN_MINOR: Final = frozendict() | {"includes": 36}
 """The Kubernetes minor version that added a function. Other functions are always available."""
 _UNNAMED_IN_ERRORS: Final = frozenset(("contains", "startsWith", "endsWith", "matches"))
 """Functions whose "no such overload" error does not name the function."""

@@ -9,8 +9,6 @@ ext/comprehensions.go (v0.26.0).
 Differences: none.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import cmp_to_key
 from itertools import pairwise
@@ -31,7 +29,7 @@ from kschedx.model.cel.values import (
     index_of,
 )
 
-ZEROS: Final = {"uint": Uint(0), "double": 0.0, "duration": Duration(0)}
+ZEROS: Final = frozendict() | {"uint": Uint(0), "double": 0.0, "duration": Duration(0)}
 """The sum of an empty list, for each item type other than int."""
 
 

@@ -235,18 +235,21 @@ def _expand_opt_map(call: Call, target: Expr) -> Expr:
     return Call(place, tree.IF, None, (has_value, if_present, if_absent))
 
 
-_MACROS: Final[dict[str, tuple[Callable[[Call, Expr], Expr], tuple[int, ...]]]] = {
-    "all": (_expand_all, (2, 3)),
-    "exists": (_expand_exists, (2, 3)),
-    "exists_one": (_expand_exists_one, (2, 3)),
-    "existsOne": (_expand_exists_one, (2, 3)),
-    "map": (_expand_map, (2, 3)),
-    "filter": (_expand_filter, (2,)),
-    "transformList": (_expand_transform_list, (3, 4)),
-    "transformMap": (_expand_transform_map, (3, 4)),
-    "transformMapEntry": (_expand_transform_map, (3, 4)),
-    "sortBy": (_expand_sort_by, (2,)),
-    "optMap": (_expand_opt_map, (2,)),
-    "optFlatMap": (_expand_opt_map, (2,)),
-}
+_MACROS: Final[frozendict[str, tuple[Callable[[Call, Expr], Expr], tuple[int, ...]]]] = (
+    frozendict()
+    | {
+        "all": (_expand_all, (2, 3)),
+        "exists": (_expand_exists, (2, 3)),
+        "exists_one": (_expand_exists_one, (2, 3)),
+        "existsOne": (_expand_exists_one, (2, 3)),
+        "map": (_expand_map, (2, 3)),
+        "filter": (_expand_filter, (2,)),
+        "transformList": (_expand_transform_list, (3, 4)),
+        "transformMap": (_expand_transform_map, (3, 4)),
+        "transformMapEntry": (_expand_transform_map, (3, 4)),
+        "sortBy": (_expand_sort_by, (2,)),
+        "optMap": (_expand_opt_map, (2,)),
+        "optFlatMap": (_expand_opt_map, (2,)),
+    }
+)
 """The function that expands each macro, and the numbers of arguments that make a call a macro."""

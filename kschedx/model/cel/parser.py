@@ -55,7 +55,7 @@ _PRECEDENCE_LEVELS: Final = (("==", "!=", "<", "<=", ">", ">=", "in"), ("+", "-"
 """The binary operators other than `&&` and `||`, from the lowest precedence to the highest."""
 _TOO_MANY_DIGITS: Final = 99
 """Integer literals with this many digits or more are treated as out of range."""
-_CONSTANTS: Final = {"true": True, "false": False, "null": None}
+_CONSTANTS: Final = frozendict() | {"true": True, "false": False, "null": None}
 RESERVED_WORDS: Final = frozenset(
     [
         "as",

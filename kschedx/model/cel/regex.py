@@ -35,7 +35,7 @@ The work is the size of the compiled pattern multiplied by the length of the tex
 _TOO_LARGE: Final = "a regular expression is too large for kschedx"
 _MISSING_PARENTHESIS: Final = "missing closing )"
 _INVALID_RANGE: Final = "invalid character class range"
-_GO_MESSAGES: Final = {
+_GO_MESSAGES: Final = frozendict() | {
     "bad repetition operator": "invalid nested repetition operator",
     "invalid named capture group": "invalid named capture",
     "invalid perl operator": "invalid or unsupported Perl syntax",
@@ -65,7 +65,7 @@ A character class such as `[a-z]` is a single token, and so is a quoted text, `\
 `modifier` matches what is not an item of its own: `*`, `+`, `?`, flags and an empty quote. The
 groups `escape` and `name` match only what Go rejects: `\C`, and an invalid name of a group.
 """
-_INVALID_IN_GO: Final = {
+_INVALID_IN_GO: Final = frozendict() | {
     "escape": "invalid escape sequence",
     "name": "invalid named capture",
     "count": "invalid repeat count",
@@ -196,7 +196,7 @@ def _compile_with_re2(pattern: str, *, only_parse: bool) -> Any:
     None.
     """
     try:
-        import re2
+        import re2  # noqa: PLC0415 - a lazy import would fail outside this block
     except ImportError as error:
         # The single-file build of kschedx may run on a system that is too old for RE2.
         raise NotEvaluatedError(f"kschedx cannot load google-re2: {error}") from None

@@ -15,7 +15,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 from functools import cached_property, lru_cache, partial
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from kschedx.base.record import Record, field
 from kschedx.model.api.devices import Device as PublishedDevice
@@ -28,15 +28,16 @@ from kschedx.model.cel.errors import (
     StoppedError,
 )
 from kschedx.model.cel.values import DomainMap, Quantity, Semver, type_name
-
-if TYPE_CHECKING:  # the compiler loads slowly, and most clusters have no selectors
-    from kschedx.model.cel.evaluator import Planner
-    from kschedx.model.cel.explain import DecidingPart
-    from kschedx.model.cel.tree import Expr
+lazy from kschedx.model.cel.checker import Checker
+lazy from kschedx.model.cel.evaluator import Planner, evaluate
+lazy from kschedx.model.cel.explain import DecidingPart, find_deciding_part
+lazy from kschedx.model.cel.parser import parse
+lazy from kschedx.model.cel.tree import Expr
+lazy from kschedx.model.cel.types import ANY, BOOL, DYN
 
 _LIST_ATTRIBUTES_MINOR: Final = 37
 """The first Kubernetes minor version in which CEL allows device attributes to be lists."""
-_NOT_A_BOOL_REASONS: Final = {
+_NOT_A_BOOL_REASONS: Final = frozendict() | {
     "string": "unsupported native conversion from string to 'bool'",
     "int": "unsupported type conversion from 'int' to bool",
     "uint": "unsupported type conversion from 'uint' to bool",
@@ -146,8 +147,6 @@ class CelSelector(Record, eq=False):
 
         This method never raises an exception.
         """
-        from kschedx.model.cel.explain import DecidingPart, find_deciding_part
-
         try:
             variables = device.variables
         except EvaluationError as error:  # no part of the expression is to blame
@@ -162,11 +161,6 @@ def compile_selector(expression: str, minor: int) -> CelSelector:
     Raises CompileError, with the scheduler's message, if the expression is invalid. Raises
     NotEvaluatedError if kschedx cannot tell whether it is valid.
     """
-    from kschedx.model.cel.checker import Checker
-    from kschedx.model.cel.evaluator import Planner, evaluate
-    from kschedx.model.cel.parser import parse
-    from kschedx.model.cel.types import ANY, BOOL, DYN
-
     syntax_errors: list[SourceError] = []
     try:
         tree = parse(expression, syntax_errors)

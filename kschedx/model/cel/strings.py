@@ -10,8 +10,6 @@ Differences: format() does not write %e; a text of more than ten million charact
 evaluation.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 from typing import Final
@@ -180,7 +178,7 @@ def format_string(text: str, values: list[object]) -> str:
 
 
 _INTEGER_TYPES: Final = ("int", "uint")
-_VERBS: Final[dict[str, tuple[tuple[str, ...], str]]] = {
+_VERBS: Final[frozendict[str, tuple[tuple[str, ...], str]]] = frozendict() | {
     "d": (_INTEGER_TYPES, "decimal clause can only be used on integers"),
     "b": ((*_INTEGER_TYPES, "bool"), "only integers and bools can be formatted as binary"),
     "o": (_INTEGER_TYPES, "octal clause can only be used on integers"),
@@ -260,7 +258,7 @@ def _format_as_string(value: object) -> str:
     return go_float(value) if isinstance(value, float) else format_for_error(value)
 
 
-_LITERAL_FORMS: Final[dict[type, Callable[[str], str]]] = {
+_LITERAL_FORMS: Final[frozendict[type, Callable[[str], str]]] = frozendict() | {
     str: go_quote,
     bytes: lambda text: f"b{go_quote(text)}",
     Duration: lambda text: f"duration({go_quote(text)})",

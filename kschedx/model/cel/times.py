@@ -116,7 +116,7 @@ def _duration_getter(nanoseconds: int) -> Callable[[Duration], int]:
     return lambda value: abs(int(value)) // nanoseconds * (-1 if value < 0 else 1)
 
 
-_TIMESTAMP_GETTERS: Final[dict[str, Callable[[datetime], int]]] = {
+_TIMESTAMP_GETTERS: Final[frozendict[str, Callable[[datetime], int]]] = frozendict() | {
     "getFullYear": lambda moment: moment.year,
     "getMonth": lambda moment: moment.month - 1,
     "getDayOfYear": lambda moment: moment.timetuple().tm_yday - 1,
@@ -128,7 +128,7 @@ _TIMESTAMP_GETTERS: Final[dict[str, Callable[[datetime], int]]] = {
     "getSeconds": lambda moment: moment.second,
 }
 """The getters of a timestamp. All count from 0, except for getFullYear() and getDate()."""
-_DURATION_GETTER_UNITS: Final = {
+_DURATION_GETTER_UNITS: Final = frozendict() | {
     "getHours": "h",
     "getMinutes": "m",
     "getSeconds": "s",

@@ -33,14 +33,14 @@ class Type(Record):
         return self.name[0] == "_"
 
 
-_SHORT_NAMES: Final = {
+_SHORT_NAMES: Final = frozendict() | {
     "google.protobuf.Duration": "duration",
     "google.protobuf.Timestamp": "timestamp",
     "google.protobuf.Any": "any",
     "null_type": "null",
 }
 """The names that signatures and error messages use for some types, by full name."""
-_FULL_NAMES: Final = {short: name for name, short in _SHORT_NAMES.items()}
+_FULL_NAMES: Final = frozendict() | {short: name for name, short in _SHORT_NAMES.items()}
 _TOKEN: Final = lazy_compile(r"[\w.!]+|[(),]")
 
 

@@ -10,8 +10,6 @@ Differences: all quantities of more than 100 digits are treated as equal. In Kub
 1.36, `q.add(x)` also changes q if q has a fraction; here it does not.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable
 from decimal import Decimal
@@ -31,7 +29,7 @@ _QUANTITY: Final = lazy_compile(r"([+-]?)([0-9]*)(?:\.([0-9]*))?([eEinumkKMGTP]*
 _INVALID_QUANTITY_MESSAGE: Final = (
     "quantities must match the regular expression '^([+-]?[0-9.]+)([eEinumkKMGTP]*[-+]?[0-9]*)$'"
 )
-_DECIMAL_SUFFIXES: Final = {"": 0, **DECIMAL_SUFFIXES}
+_DECIMAL_SUFFIXES: Final = frozendict() | {"": 0, **DECIMAL_SUFFIXES}
 """The power of 10 that each decimal suffix of a quantity stands for, or the lack of one."""
 _NANO_SCALE: Final = -9
 """The smallest scale of a quantity: it is precise to 10^-9."""
@@ -297,7 +295,7 @@ def _check_build_metadata(build: str) -> None:
             raise EvaluationError(f"Invalid character(s) found in build meta data {go_quote(word)}")
 
 
-_TYPE_NAMES: Final[dict[type, str]] = {
+_TYPE_NAMES: Final[frozendict[type, str]] = frozendict() | {
     bool: "bool",
     int: "int",
     Uint: "uint",
@@ -415,7 +413,7 @@ def compare(a: object, b: object) -> int:
     return int(a > b) - int(a < b)  # type: ignore[operator]
 
 
-ESCAPES: Final[dict[str, str | int | None]] = {
+ESCAPES: Final[frozendict[str, str | int | None]] = frozendict() | {
     "\\": "\\\\",
     '"': '\\"',
     "\n": "\\n",

@@ -6,8 +6,6 @@ what to advise. An entry only makes that search more certain and its wording bet
 without an entry is found too, by the words in its name.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from functools import partial
 from typing import Final
@@ -87,7 +85,7 @@ _KARPENTER: Final = _controller(
     components=KARPENTER_COMPONENTS,
 )
 # The positional arguments of each entry are `provides`, `name` and `workload_name_pattern`.
-KNOWN_ACTORS: Final[Mapping[str, tuple[KnownActor, ...]]] = {
+KNOWN_ACTORS: Final[Mapping[str, tuple[KnownActor, ...]]] = frozendict() | {
     "decision": (  # a scheduler's decision about the pod
         _controller(
             (DEFAULT_NAME,),

@@ -153,7 +153,10 @@ _OF_KARPENTER: Final = (
         is_mismatch=True,
     ),
 )
-REFUSALS: Final = {CLUSTER_AUTOSCALER: _OF_CLUSTER_AUTOSCALER, KARPENTER: _OF_KARPENTER}
+REFUSALS: Final = frozendict() | {
+    CLUSTER_AUTOSCALER: _OF_CLUSTER_AUTOSCALER,
+    KARPENTER: _OF_KARPENTER,
+}
 """For each autoscaler, the reasons for which it declines to add a node, the most telling first."""
 
 

@@ -14,7 +14,7 @@ _SAME_NAME: Final = (
     *("maxUnavailable", "minAvailable", "maxReplicas", "minReplicas"),
 )
 """The fields whose key in the values is usually the field's own name."""
-VALUE_KEYS: Final[Mapping[str, tuple[str, ...]]] = {
+VALUE_KEYS: Final[Mapping[str, tuple[str, ...]]] = frozendict() | {
     **{field: (field,) for field in _SAME_NAME},
     "replicas": ("replicaCount", "replicas"),
     "storageClassName": ("storageClass", "storageClassName"),

@@ -24,7 +24,7 @@ CLUSTER_OPTIONS: Final = (
 
 Every printed command repeats them. Options with credentials, such as --token, are never repeated.
 """
-OPTION_NAMES: Final = {
+OPTION_NAMES: Final = frozendict() | {
     "helm": {
         "--kubeconfig": "--kubeconfig",
         "--context": "--kube-context",

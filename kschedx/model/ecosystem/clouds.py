@@ -298,7 +298,7 @@ FARGATE_PROFILE: Final = (
     f"aws eks wait fargate-profile-active {_PROFILE}",
 )
 """The commands that create a Fargate profile for a namespace, and wait until it is active."""
-DRIVER_ADD_ONS: Final = {
+DRIVER_ADD_ONS: Final = frozendict() | {
     "ebs.csi.aws.com": (AWS, f"{_EKS_ADD_ON} {{ebs_role_arn}} --addon-name aws-ebs-csi-driver"),
     "efs.csi.aws.com": (AWS, f"{_EKS_ADD_ON} {{efs_role_arn}} --addon-name aws-efs-csi-driver"),
     "pd.csi.storage.gke.io": (GOOGLE, f"{_GKE_ADD_ON} GcePersistentDiskCsiDriver=ENABLED"),
@@ -371,7 +371,7 @@ SELF_MANAGED_LABEL: Final = "alpha.eksctl.io/nodegroup-name"
 """The label of a node in an Auto Scaling group that eksctl has created."""
 OF_MACHINES: Final = ("kubernetes.azure.com/nodepool-type", "VirtualMachines")
 """The node label, as (key, value), of an AKS pool of single machines instead of a scale set."""
-_OPTIONAL: Final = {"profile": ""}
+_OPTIONAL: Final = frozendict() | {"profile": ""}
 """The parts whose option is dropped if their value is unknown, and gets no placeholder."""
 # A name that begins with "-" would be read as an option, and "@" or "://" as a file.
 _PLAIN_NAME: Final = lazy_compile(r"(?!.*://)\w[\w.():+@ -]*", re.ASCII)

@@ -98,7 +98,7 @@ def _requests(cpu: str, memory: str) -> dict[str, str]:
 
 _RELOADERS: Final = ("config-reloader", "init-config-reloader")
 
-COMPARED_OPERATORS: Final[Mapping[tuple[str, str], OperatorAdditions]] = {
+COMPARED_OPERATORS: Final[Mapping[tuple[str, str], OperatorAdditions]] = frozendict() | {
     ("postgresql.cnpg.io", "Cluster"): OperatorAdditions(
         unknown=("plugins",), annotations=(POD_PATCH,), jobs={"initdb": False, "join": True}
     ),

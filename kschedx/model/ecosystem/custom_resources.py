@@ -13,7 +13,7 @@ from typing import Any, Final
 from kschedx.base.nested_values import text_at
 from kschedx.base.words import kind_spellings
 
-_MAKE_PODS: Final = {
+_MAKE_PODS: Final = frozendict() | {
     "acid.zalan.do": "postgresql",
     "actions.github.com": "AutoscalingRunnerSet",
     "argoproj.io": "Application ApplicationSet CronWorkflow EventBus EventSource Rollout Sensor "
@@ -104,7 +104,7 @@ class ResourcePurpose(Enum):
     """It may refuse, change or scale the pods of others."""
 
 
-SECRET_NAMES: Final = {
+SECRET_NAMES: Final = frozendict() | {
     ("bitnami.com", "SealedSecret"): "spec.template.metadata.name",
     ("cert-manager.io", "Certificate"): "spec.secretName",
     ("external-secrets.io", "ExternalSecret"): "spec.target.name",
@@ -123,7 +123,7 @@ _CLOUD_PROVIDERS: Final = (
     ".services.k8s.aws",
     ".upbound.io",
 )
-_ONLY_REPORT: Final = {
+_ONLY_REPORT: Final = frozendict() | {
     "acme.cert-manager.io": "*",
     "aquasecurity.github.io": "*",
     "cert-manager.io": "CertificateRequest",
@@ -139,7 +139,7 @@ _ONLY_REPORT: Final = {
     "wgpolicyk8s.io": "*",
 }
 """The kinds whose many objects only record something, by API group. "*" stands for all."""
-_PURPOSES: Final = {
+_PURPOSES: Final = frozendict() | {
     ResourcePurpose.ROUTE: {
         "gateway.networking.k8s.io": "GRPCRoute Gateway HTTPRoute TCPRoute TLSRoute UDPRoute",
         "networking.istio.io": "Gateway VirtualService",
@@ -288,7 +288,7 @@ def _application_command(name: str, namespace: str, spec: Any) -> Command:
     return _helm_template(text_at(spec, "source.helm.releaseName") or name, chart, options)
 
 
-RENDERERS: Final[Mapping[tuple[str, str], Callable[[str, str, Any], Command]]] = {
+RENDERERS: Final[Mapping[tuple[str, str], Callable[[str, str, Any], Command]]] = frozendict() | {
     ("argoproj.io", "Application"): _application_command,
     ("helm.toolkit.fluxcd.io", "HelmRelease"): _helm_release_command,
     ("kustomize.toolkit.fluxcd.io", "Kustomization"): _kustomization_command,

@@ -60,7 +60,7 @@ def _corrects_drift(spec: Any) -> bool | None:
 
 _UNTIL_UPGRADE: Final = ". A patch lasts until its next upgrade"
 _AT_INTERVAL: Final = ", which undoes a patch at its next interval"
-DRIFT_RULES: Final = {
+DRIFT_RULES: Final = frozendict() | {
     HELM.code: DriftRule(noun="Helm release", where_to_change="change the values of {}"),
     FLUX_RELEASE.code: DriftRule(
         noun="Flux HelmRelease",
@@ -99,7 +99,7 @@ ON_NEW_FIELD: Final = ". The patch lasts too, as the source does not set this fi
 """The text after `where_to_change` if a patch only adds a field that the tool leaves alone."""
 ON_REMOVAL: Final = ". After only a patch, the next helm upgrade puts the field back"
 """The text after `where_to_change` if a patch only removes a field from an object of Helm."""
-ON_CONFLICT: Final = {
+ON_CONFLICT: Final = frozendict() | {
     True: ". After a patch, helm upgrade may fail unless it has --force-conflicts",
     None: ". After only a patch, the next helm upgrade may undo it or fail",
     False: ". After only a patch, the next helm upgrade may undo it",

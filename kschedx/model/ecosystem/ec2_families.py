@@ -11,7 +11,7 @@ each type as the EC2 API reports them.
 from collections.abc import Mapping
 from typing import Final
 
-_GPUS: Final = {
+_GPUS: Final = frozendict() | {
     "g4ad": ("radeon-pro-v520", "8192", "amd"),
     "g4dn": ("t4", "16384", "intel"),
     "g5": ("a10g", "22888", "amd"),
@@ -33,7 +33,7 @@ _GPUS: Final = {
     "p6-b300": ("b300", "275040", "intel"),
 }
 """By family: the GPU's name, its memory in MiB (None if it varies), and the CPU's maker."""
-_ACCELERATORS: Final = {
+_ACCELERATORS: Final = frozendict() | {
     "dl2q": ("qualcomm-ai100", "qualcomm", "intel"),
     "inf1": ("inferentia", "aws", "intel"),
     "inf2": ("inferentia2", "aws", "amd"),

@@ -167,7 +167,7 @@ class Meaning(Enum):
     REPLICAS_ON_ALL_NODES = auto()
 
 
-PHRASES: Final[Mapping[Meaning, tuple[str, ...]]] = {
+PHRASES: Final[Mapping[Meaning, tuple[str, ...]]] = frozendict() | {
     # Kubernetes 1.35: pkg/kubelet, pkg/volume and pkg/controller/volume
     Meaning.REJECTED: ("Pod was rejected",),
     Meaning.MISSING_KEY: (

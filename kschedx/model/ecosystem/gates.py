@@ -31,7 +31,7 @@ class Gate(Record):
 
 _WORKLOADS: Final = "workloads.kueue.x-k8s.io"
 
-GATES: Final = {
+GATES: Final = frozendict() | {
     "kueue.x-k8s.io/admission": Gate(
         "Kueue",
         "admit it",

@@ -245,7 +245,9 @@ INJECTORS: Final = (
         defaults=_amounts("200m", "256Mi", "200m", "256Mi"),
     ),
 )
-INJECTOR_OF: Final = {name: injector for injector in INJECTORS for name in injector.container_names}
+INJECTOR_OF: Final = frozendict() | {
+    name: injector for injector in INJECTORS for name in injector.container_names
+}
 """The injector of each well-known container."""
 NET_ADMIN_CONTAINERS: Final = frozenset(
     sidecar.name

@@ -88,7 +88,7 @@ AZURE_NO_ZONE: Final = "0"
 On such a node, the zone label of the Azure disk driver is "" instead.
 """
 
-PROVIDERS: Final = {
+PROVIDERS: Final = frozendict() | {
     AWS: Provider(
         type_labels=_labels(AWS, _EC2_LABEL_NAMES + _AWS_ONLY_LABEL_NAMES) | {ZONE_ID},
         zone_labels=("topology.ebs.csi.aws.com/zone",),
@@ -176,7 +176,7 @@ def well_known_labels(group: str) -> frozenset[str]:
     return CORE_LABELS | provider.type_labels | provider.other_labels
 
 
-ALIASES: Final = {
+ALIASES: Final = frozendict() | {
     "failure-domain.beta.kubernetes.io/zone": ZONE,
     "failure-domain.beta.kubernetes.io/region": "topology.kubernetes.io/region",
     "beta.kubernetes.io/arch": "kubernetes.io/arch",

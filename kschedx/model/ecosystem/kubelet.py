@@ -42,7 +42,7 @@ TINY_MEMORY_LIMIT: Final = 16 << 20
 
 OUT_OF: Final = "OutOf"
 """The prefix of reasons such as "OutOfcpu", with which the kubelet of a full node rejects a pod."""
-REJECTIONS: Final = {
+REJECTIONS: Final = frozendict() | {
     "NodeAffinity": "the node's labels did not match its selector or affinity",
     "NodePorts": "its host port was taken",
     "TaintToleration": "it does not tolerate a NoExecute taint",

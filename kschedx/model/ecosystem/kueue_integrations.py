@@ -33,7 +33,7 @@ class Integration(Record):
     """Whether Kueue's webhook refuses a change of those template fields that `pod_shape` has."""
 
 
-INTEGRATIONS: Final = {
+INTEGRATIONS: Final = frozendict() | {
     "Job": Integration("batch/job", suspends=True),
     "CronJob": Integration("batch/job"),  # Kueue suspends its Jobs
     "Pod": Integration("pod"),
@@ -48,7 +48,7 @@ INTEGRATIONS: Final = {
         has_fixed_pod_shape=True,
     ),
 }
-COUNT_FIELDS: Final = {
+COUNT_FIELDS: Final = frozendict() | {
     "Job": ("spec", "parallelism"),
     "CronJob": ("spec.jobTemplate.spec", "parallelism"),
     "Workload": ("spec.podSets[{name}]", "count"),
@@ -67,7 +67,7 @@ COUNT_FIELDS: Final = {
 A pod set is a group of equal pods, such as the workers. In a path, {name} stands for the pod set's
 name, and {role} for the same name as a role of Kubeflow, such as "Worker".
 """
-KUBEFLOW_ROLES: Final = {"ps": "PS"}
+KUBEFLOW_ROLES: Final = frozendict() | {"ps": "PS"}
 """Kubeflow's roles by the name of their pod set, where capitalizing the name is not enough."""
 _SHAPE_FIELDS: Final = fields_with(Trait.IN_KUEUE_SHAPE)
 _UNKNOWN: Final = Integration()

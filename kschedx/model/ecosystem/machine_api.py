@@ -67,7 +67,7 @@ _LIST_SETS: Final = "kubectl get machineset.machine.openshift.io --all-namespace
 MACHINE_SET: Final = "machineset.machine.openshift.io"
 SET_LABEL: Final = "machine.openshift.io/cluster-api-machineset"
 """The label with which an OpenShift MachineSet selects its Machines."""
-MACHINE_TYPE_FIELDS: Final = {
+MACHINE_TYPE_FIELDS: Final = frozendict() | {
     AWS.name: "instanceType",
     GOOGLE.name: "machineType",
     AZURE.name: "vmSize",

@@ -176,7 +176,7 @@ class ManagedService(Record):
     """Whether a surge node may come in any zone, unless there are enough for all zones."""
 
 
-SERVICES: Final = {
+SERVICES: Final = frozendict() | {
     "gke": ManagedService(surge=1, max_unavailable=0, timeout_seconds=3600, replaces_by_force=True),
     "eks": ManagedService(
         surge=None,

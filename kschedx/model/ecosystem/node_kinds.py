@@ -63,7 +63,7 @@ POOL_LABELS: Final = (*GROUP_LABELS, *NAME_LABELS, "agentpool")
 """The keys of the labels that name a node's pool."""
 OS_LABELS: Final = ("kubernetes.io/os", "beta.kubernetes.io/os")
 ARCH_LABELS: Final = ("kubernetes.io/arch", "beta.kubernetes.io/arch")
-MACHINE_LABELS: Final = {
+MACHINE_LABELS: Final = frozendict() | {
     **dict.fromkeys(ARCH_LABELS, "{} processors"),
     **dict.fromkeys(
         ("node.kubernetes.io/instance-type", "beta.kubernetes.io/instance-type"),
@@ -111,7 +111,7 @@ ADDRESS_LIMITED_LABELS: Final = (
     GKE_POOL,
 )
 """Label prefixes of cloud nodes on which the available IP addresses limit the number of pods."""
-MORE_SLOTS: Final = {
+MORE_SLOTS: Final = frozendict() | {
     ("eks.amazonaws.com/", "alpha.eksctl.io/", "karpenter.k8s.aws/"): (
         "on EKS, prefix delegation with a higher maxPods also gives new nodes more pod slots"
     ),
@@ -162,13 +162,13 @@ class Restriction(NamedTuple):
     """The field of the pod's spec that the remedy changes, if kschedx does not read all of it."""
 
 
-FARGATE_MAX_REQUESTS: Final = {"cpu": "16", "memory": "119Gi"}
+FARGATE_MAX_REQUESTS: Final = frozendict() | {"cpu": "16", "memory": "119Gi"}
 """The highest requests that a pod on Fargate can have.
 
 They fit the largest size in EKS's user guide, of whose memory the kubelet takes 256 MB.
 """
 _USE_EFS: Final = "create an EFS volume, bind the claim to it, and recreate the pod"
-FARGATE_RESTRICTIONS: Final = {
+FARGATE_RESTRICTIONS: Final = frozendict() | {
     "daemon-set": Restriction("Fargate runs no DaemonSet pods"),
     "gpu": Restriction("Fargate has no GPUs"),
     "host-network": Restriction(
@@ -213,7 +213,7 @@ FARGATE_RESTRICTIONS: Final = {
     "other": Restriction("Fargate has refused it", "compare the pod's spec with Fargate's message"),
 }
 """The reasons for which Fargate refuses a pod, by a short code."""
-RESTRICTION_BY_MEANING: Final = {
+RESTRICTION_BY_MEANING: Final = frozendict() | {
     Meaning.FARGATE_UNBOUND: "unbound-claim",
     Meaning.FARGATE_VOLUME: "volume",
     Meaning.FARGATE_PRIVILEGES: "privileges",

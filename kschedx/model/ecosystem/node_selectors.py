@@ -6,7 +6,7 @@ got the rule from OpenShift, its namespace or Tekton, and not from its own manif
 
 from typing import Final
 
-RENAMED_LABELS: Final = {
+RENAMED_LABELS: Final = frozendict() | {
     "node-role.kubernetes.io/master": "node-role.kubernetes.io/control-plane",
     "beta.kubernetes.io/arch": "kubernetes.io/arch",
     "beta.kubernetes.io/os": "kubernetes.io/os",
@@ -33,7 +33,7 @@ NAMESPACE_SELECTORS: Final = (
 )
 """Namespace annotations that hold a node selector, which admission adds to the namespace's pods."""
 
-PARTNER_REMEDIES: Final = {
+PARTNER_REMEDIES: Final = frozendict() | {
     ("app.kubernetes.io/component", "affinity-assistant"): (
         "Run the pipeline again with a nodeSelector for a suitable node in its pod template",
         "Tekton places its affinity assistant without regard to what the tasks need",

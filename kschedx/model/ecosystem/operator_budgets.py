@@ -122,7 +122,7 @@ class BudgetRules(Record, kw_only=True):
 
 _ECK: Final = "elasticsearch.k8s.elastic.co"
 
-BUDGET_RULES: Final[Mapping[tuple[str, str], BudgetRules]] = {
+BUDGET_RULES: Final[Mapping[tuple[str, str], BudgetRules]] = frozendict() | {
     ("postgresql.cnpg.io", "Cluster"): BudgetRules(
         operator="CloudNativePG",
         names=("NAME-primary",),
@@ -229,7 +229,7 @@ class UnsimulatedOperator(Record, kw_only=True):
     """The field that removes the budgets if it is false."""
 
 
-UNSIMULATED_OPERATORS: Final[Mapping[str, UnsimulatedOperator]] = {
+UNSIMULATED_OPERATORS: Final[Mapping[str, UnsimulatedOperator]] = frozendict() | {
     "longhorn.io": UnsimulatedOperator(
         lifts="Longhorn lifts it once the node holds no volume's last healthy replica",
         resources="replicas.longhorn.io",
@@ -248,7 +248,7 @@ UNSIMULATED_OPERATORS: Final[Mapping[str, UnsimulatedOperator]] = {
     ),
 }
 """The operators that are not simulated, by the API group of their budgets' owners."""
-EVICTION_WEBHOOKS: Final[Mapping[str, tuple[str, str]]] = {
+EVICTION_WEBHOOKS: Final[Mapping[str, tuple[str, str]]] = frozendict() | {
     "strimzi-drain-cleaner.strimzi.io": ("strimzi.io/kind", "Kafka"),
     "virt-launcher-eviction-interceptor.kubevirt.io": ("kubevirt.io", "virt-launcher"),
 }
@@ -256,7 +256,7 @@ EVICTION_WEBHOOKS: Final[Mapping[str, tuple[str, str]]] = {
 
 Each value is the label of those pods, as (key, value).
 """
-SCRATCH_VOLUMES: Final[Mapping[str, tuple[str, ...]]] = {
+SCRATCH_VOLUMES: Final[Mapping[str, tuple[str, ...]]] = frozendict() | {
     "postgresql.cnpg.io": ("scratch-data", "shm", "plugins"),
     "acid.zalan.do": ("dshm", "postgresql-run"),
     _ECK: (

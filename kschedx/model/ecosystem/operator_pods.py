@@ -17,8 +17,6 @@ Some kinds are modelled in a particular way:
 - In a TrainJob, an MPI launcher that also trains is taken for a pod of the job `node`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Final
 
@@ -44,7 +42,7 @@ _RACK: Final = ZoneRule(
 )
 _ZONES: Final = "nodeSets[NAME].zoneAwareness"
 _SUSPENDED: Final = (("suspend", True),)
-_KAFKA_LABELS: Final = {
+_KAFKA_LABELS: Final = frozendict() | {
     _NAME: "kafka",
     _INSTANCE: "{whole}",
     _MANAGED_BY: "strimzi-cluster-operator",
@@ -157,7 +155,7 @@ _WORKFLOW: Final = PodRules(
     omission_text="steps that run at the same time, hooks and the controller's defaults",
 )
 
-POD_RULES: Final[Mapping[tuple[str, str], PodRules]] = {
+POD_RULES: Final[Mapping[tuple[str, str], PodRules]] = frozendict() | {
     (_ECK, "Elasticsearch"): PodRules(
         main_container_name="elasticsearch",
         name_prefix="{name}-es-{part}",
@@ -388,7 +386,7 @@ OPERATOR_LABELS: Final = frozenset(
 )
 """The operators' label keys that have a domain. A redacted snapshot keeps them readable."""
 
-COMPARED_PODS: Final[Mapping[tuple[str, str], tuple[str, ...]]] = {
+COMPARED_PODS: Final[Mapping[tuple[str, str], tuple[str, ...]]] = frozendict() | {
     **dict.fromkeys(COMPARED_OPERATORS, ()),
     ("acid.zalan.do", "postgresql"): ("application=spilo",),
     ("ceph.rook.io", "CephCluster"): ("app=rook-ceph-mon", "app=rook-ceph-mgr"),
@@ -405,7 +403,7 @@ value means that this holds for all pods of the kind. Otherwise it holds only fo
 one of the listed labels.
 """
 
-OWN_SELECTORS: Final[Mapping[tuple[str, str], Mapping[str, str]]] = {
+OWN_SELECTORS: Final[Mapping[tuple[str, str], Mapping[str, str]]] = frozendict() | {
     ("ceph.rook.io", "CephCluster"): {
         "kubernetes.io/hostname": "Rook adds it to keep the daemon on its node."
     },

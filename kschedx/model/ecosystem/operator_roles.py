@@ -5,8 +5,6 @@ into labels such as `strimzi.io/broker-role: "true"`. Anti-affinity and spread r
 these labels, so the pods that kschedx derives from the resource need them too.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any, Final
 

@@ -52,7 +52,7 @@ def _placement_paths(prefix: str, *, without: tuple[str, ...] = ()) -> dict[str,
     return {name: f"{prefix}{name}" for name in PLACEMENT if name not in without}
 
 
-_KSERVE_COMPONENT: Final = {
+_KSERVE_COMPONENT: Final = frozendict() | {
     **_placement_paths(""),
     CONTAINERS: CONTAINERS,
     REPLICAS: "minReplicas",
@@ -60,15 +60,15 @@ _KSERVE_COMPONENT: Final = {
 }
 """The paths of the settings below one component of a KServe InferenceService."""
 _TEMPLATE_SPEC: Final = "template.spec"
-_REPLICAS_FIELD: Final = {REPLICAS: REPLICAS}
+_REPLICAS_FIELD: Final = frozendict() | {REPLICAS: REPLICAS}
 _LIKE_A_DEPLOYMENT: Final = OwnerKind(
     _TEMPLATE_SPEC, _REPLICAS_FIELD, takes_effect=TakesEffect.BY_ITSELF
 )
 _RAY_GROUP: Final = "(headGroupSpec or workerGroupSpecs[NAME])"
 _SPARK_ROLE: Final = "(driver or executor)"
-_SUSPEND_FIELD: Final = {"suspend": Scalar.FLAG}
-_IMAGE_AND_VERSION: Final = {"image": Scalar.IMAGE, "version": Scalar.VERSION}
-_TEKTON_RESOURCES: Final = {RESOURCES: "computeResources"}
+_SUSPEND_FIELD: Final = frozendict() | {"suspend": Scalar.FLAG}
+_IMAGE_AND_VERSION: Final = frozendict() | {"image": Scalar.IMAGE, "version": Scalar.VERSION}
+_TEKTON_RESOURCES: Final = frozendict() | {RESOURCES: "computeResources"}
 
 # Paths in a CephCluster of Rook.
 DEVICE_SETS: Final = "storage.storageClassDeviceSets"
@@ -84,7 +84,7 @@ MIN_SCALE: Final = tuple(
     for key in ("min-scale", "minScale")
 )
 """The paths of both spellings of the annotation with a Knative Service's minimum of replicas."""
-TRAINER_PATCHES: Final = {
+TRAINER_PATCHES: Final = frozendict() | {
     "runtimePatches[].trainingRuntimeSpec.template.spec.replicatedJobs[name]": (
         "template.spec.template.spec."
     ),
@@ -228,7 +228,7 @@ def _workflow_kind(resource: str, short: str, root: str = "") -> OwnerKind:
     )
 
 
-OWNER_KINDS: Final[Mapping[tuple[str, str], OwnerKind]] = {
+OWNER_KINDS: Final[Mapping[tuple[str, str], OwnerKind]] = frozendict() | {
     ("helm.cattle.io", "HelmChart"): OwnerKind(
         fallback_advice="make the change in a copy of its Job"
     ),

@@ -192,7 +192,7 @@ def _eck_roles(*roles: str) -> tuple[tuple[str, str], ...]:
 _COLDEST_FIRST: Final = ("frozen", "cold", "warm", "hot")
 _PROMETHEUS: Final = PodReplacement(operator="the Prometheus operator", deletes_pods=False)
 
-REPLACEMENTS: Final[Mapping[tuple[str, str], PodReplacement]] = {
+REPLACEMENTS: Final[Mapping[tuple[str, str], PodReplacement]] = frozendict() | {
     ("postgresql.cnpg.io", "Cluster"): PodReplacement(
         operator="CloudNativePG",
         roles=(
@@ -267,7 +267,7 @@ REPLACEMENTS: Final[Mapping[tuple[str, str], PodReplacement]] = {
 }
 """How the pods of a custom resource are replaced, by its (API group, kind)."""
 
-PARENT_RESOURCES: Final[Mapping[tuple[str, str], tuple[str, str]]] = {
+PARENT_RESOURCES: Final[Mapping[tuple[str, str], tuple[str, str]]] = frozendict() | {
     ("kafka.strimzi.io", "KafkaNodePool"): ("Kafka", "strimzi.io/cluster"),
 }
 """Custom resources whose pods are replaced as a part of a parent resource of the same API group.

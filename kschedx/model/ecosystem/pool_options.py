@@ -60,7 +60,7 @@ class PoolOptions(Record):
 _EKS_WINDOWS_NOTE: Final = (
     "Windows needs enable-windows-ipam in ConfigMap kube-system/amazon-vpc-cni"
 )
-POOL_OPTIONS: Final[Mapping[str, PoolOptions]] = {
+POOL_OPTIONS: Final[Mapping[str, PoolOptions]] = frozendict() | {
     AWS.name: PoolOptions(
         (EKS.label,),
         (

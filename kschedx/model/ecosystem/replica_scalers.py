@@ -32,7 +32,7 @@ KEDA: Final = ReplicaScaler(
     starts_from_zero=True,
     pause="autoscaling.keda.sh/paused-replicas=0",
 )
-SCALERS_BY_LABEL: Final = {"scaledobject.keda.sh/name": KEDA}
+SCALERS_BY_LABEL: Final = frozendict() | {"scaledobject.keda.sh/name": KEDA}
 """The scalers that generate an HPA, by the label on the HPA that names the scaler's object."""
 
 

@@ -39,7 +39,7 @@ _HAMI_RESOURCES: Final = (
 )
 _GKE: Final = KubeBased(may_reject=False, node_label="cloud.google.com/gke-nodepool")
 
-SCHEDULERS: Final[dict[str, KubeBased | Independent]] = {
+SCHEDULERS: Final[frozendict[str, KubeBased | Independent]] = frozendict() | {
     # GKE writes it into pods on Autopilot, and under the profile optimize-utilization.
     "gke.io/optimize-utilization-scheduler": _GKE,
     "aks-system": KubeBased(may_reject=False, node_label="kubernetes.azure.com/cluster"),
@@ -54,7 +54,7 @@ SCHEDULERS: Final[dict[str, KubeBased | Independent]] = {
     "runai-scheduler": Independent("runai/queue"),
     "fargate-scheduler": Independent(),
 }
-SCHEDULERS_BY_DOMAIN: Final = {"gke.io": _GKE}
+SCHEDULERS_BY_DOMAIN: Final = frozendict() | {"gke.io": _GKE}
 """Fallback schedulers by domain, for a schedulerName that is not in `SCHEDULERS`.
 
 For example, the entry "gke.io" covers every name of the form "gke.io/NAME".

@@ -16,13 +16,13 @@ SERVICE_LABELS: Final = (
 """The labels of a ServiceLB pod that hold the namespace and the name of its Service."""
 K3S_SETTINGS: Final = "/etc/rancher/k3s/config.yaml"
 """The configuration file of a k3s server, in which bundled components can be disabled."""
-BUNDLED_SERVICES: Final = {
+BUNDLED_SERVICES: Final = frozendict() | {
     "kube-system/traefik": (
         "Start every k3s server with --disable=traefik, if you do not need its bundled Traefik"
     ),
 }
 """For each Service that comes with k3s, by "namespace/name", advice on how to turn it off."""
-OTHER_LOAD_BALANCERS: Final = {
+OTHER_LOAD_BALANCERS: Final = frozendict() | {
     "MetalLB": r"\bmetallb\b",
     "kube-vip": r"\bkube-vip-cloud-provider\b",  # kube-vip alone may serve only the control plane
     "OpenELB": r"\bopenelb\b",

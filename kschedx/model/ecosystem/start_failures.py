@@ -103,7 +103,7 @@ _CHECK_SUB_PATH: Final = Advice(
     "the lines with subPath, which have the cause that the event leaves out",
 )
 _DRIVER_POD: Final = "a pod of the driver that is missing or not Ready"
-CONTAINER_ADVICE: Final[AdviceTable] = {
+CONTAINER_ADVICE: Final[AdviceTable] = frozendict() | {
     Meaning.RUNS_AS_ROOT: Advice(
         "Set securityContext.runAsUser to a number other than 0 that the image supports",
         change=SpecCorrection("{container}.securityContext.runAsUser", None, "USER_ID"),
@@ -113,7 +113,7 @@ CONTAINER_ADVICE: Final[AdviceTable] = {
     None: Advice("Read the kubelet's log", "the lines before that error", is_no_fix=True),
 }
 """Advice for the errors with which the kubelet fails to create a container."""
-MOUNT_ADVICE: Final[AdviceTable] = {
+MOUNT_ADVICE: Final[AdviceTable] = frozendict() | {
     Meaning.ATTACHED_ELSEWHERE: Advice(
         "Find the node that has the volume, and stop the pod that uses it there",
         "another pod with that claim",
@@ -231,7 +231,7 @@ _CHECK_NETWORK_PLUGIN: Final = Advice(
     CheckKind.NODE_PODS,
 )
 _NOTE_IF_UNINSTALLED: Final = "if the plugin was uninstalled, remove its file from /etc/cni/net.d"
-RUNTIME_ADVICE: Final[AdviceTable] = {
+RUNTIME_ADVICE: Final[AdviceTable] = frozendict() | {
     Meaning.NO_RUNTIME: Advice(
         "Configure the runtime of the pod's RuntimeClass on the node, or give the RuntimeClass a "
         "nodeSelector",
@@ -274,7 +274,7 @@ RUNTIME_ADVICE: Final[AdviceTable] = {
     ),
 }
 """Advice for the errors of a pod sandbox that are not caused by the network plugin's pod."""
-SANDBOX_ADVICE: Final[AdviceTable] = {
+SANDBOX_ADVICE: Final[AdviceTable] = frozendict() | {
     **RUNTIME_ADVICE,
     Meaning.NO_PLUGIN_BINARY: Advice(
         "Check that the node's CNI directory, normally /opt/cni/bin, has that program",
@@ -319,7 +319,7 @@ _CHECK_ROUTE: Final = Advice(
     "an answer. If you get one, the fault is the node's",
     CheckKind.IMAGE,
 )
-PULL_ADVICE: Final[AdviceTable] = {
+PULL_ADVICE: Final[AdviceTable] = frozendict() | {
     "InvalidImageName": Advice(
         "Correct the name of the image",
         change=SpecCorrection("{container}.image", "{image}", "VALID_IMAGE"),
@@ -377,7 +377,7 @@ PULL_ADVICE: Final[AdviceTable] = {
     ),
 }
 """Advice for the errors with which an image fails to be pulled."""
-PROVISIONING_ADVICE: Final[Mapping[Meaning | None, str]] = {
+PROVISIONING_ADVICE: Final[Mapping[Meaning | None, str]] = frozendict() | {
     Meaning.MISSING_CLASS: "Create that StorageClass, or recreate the claim with one that exists",
     Meaning.NO_CLASS: "Mark a StorageClass as the default, or create a PersistentVolume for the "
     "claim",
@@ -414,7 +414,7 @@ class AddressPlugin(NamedTuple):
     """Instructions for the user on how to release the IP addresses of deleted pods."""
 
 
-ADDRESS_PLUGINS: Final = {
+ADDRESS_PLUGINS: Final = frozendict() | {
     "Could not allocate IP in range": AddressPlugin(
         "Whereabouts",
         per_node=False,

@@ -7,7 +7,7 @@ installed.
 
 from typing import Final
 
-MIGRATED_PROVISIONERS: Final = {
+MIGRATED_PROVISIONERS: Final = frozendict() | {
     "kubernetes.io/aws-ebs": "ebs.csi.aws.com",
     "kubernetes.io/azure-disk": "disk.csi.azure.com",
     "kubernetes.io/azure-file": "file.csi.azure.com",
@@ -17,7 +17,7 @@ MIGRATED_PROVISIONERS: Final = {
     "kubernetes.io/vsphere-volume": "csi.vsphere.vmware.com",
 }
 """The CSI driver that replaces each in-tree provisioner under CSI migration."""
-BUILT_IN_SUCCESSORS: Final = {"ebs.csi.aws.com": "ebs.csi.eks.amazonaws.com"}
+BUILT_IN_SUCCESSORS: Final = frozendict() | {"ebs.csi.aws.com": "ebs.csi.eks.amazonaws.com"}
 """Map from a CSI driver to its built-in replacement in a managed cluster, as in EKS Auto Mode."""
 PER_NODE_SUFFIXES: Final = ("/hostname", "/node", "/nodename", "/nodeid")
 """Endings of the label keys that CSI drivers use to pin a volume to one node, such as "/nodeid"."""

@@ -30,7 +30,7 @@ class Trouble(NamedTuple):
     """Instructions for repairing the nodes. `{nodes}` is a placeholder for their names."""
 
 
-TROUBLES: Final = {
+TROUBLES: Final = frozendict() | {
     "node.cloudprovider.kubernetes.io/shutdown": Trouble(
         "shut down", "", "Start the machine of {nodes}, or replace it"
     ),
@@ -81,7 +81,7 @@ _STARTING_PREFIXES: Final = (
 )
 
 
-LEAVING: Final = {
+LEAVING: Final = frozendict() | {
     "ToBeDeletedByClusterAutoscaler": "the cluster autoscaler is about to remove the node",
     "DeletionCandidateOfClusterAutoscaler": "the cluster autoscaler may soon remove the node",
     "karpenter.sh/disrupted": "Karpenter is about to remove the node",
@@ -147,7 +147,7 @@ SPOT: Final = TaintPurpose("spot", "if it may be interrupted at short notice")
 GPU: Final = TaintPurpose("GPU", "if it needs a GPU or may take room from pods that do")
 _SYSTEM: Final = TaintPurpose("system", reserved_for="system pods")
 _WINDOWS: Final = TaintPurpose("Windows", "if its images are built for Windows")
-_PURPOSES: Final = {
+_PURPOSES: Final = frozendict() | {
     **dict.fromkeys(CONTROL_PLANE, TaintPurpose("control-plane", reserved_for="the control plane")),
     "CriticalAddonsOnly": _SYSTEM,
     "components.gke.io/gke-managed-components": _SYSTEM,

@@ -139,16 +139,16 @@ RELOADER_IGNORE: Final = ToolOption(f"{_RELOADER}/ignore", "true", _EXACT, (LIVE
 RELOADER_MATCH: Final = ToolOption(f"{_RELOADER}/match", "true", _EXACT, (LIVE,))
 RELOADER_SEARCH: Final = ToolOption(f"{_RELOADER}/search", "true", _EXACT, (LIVE, TEMPLATE))
 RELOADER_AUTO: Final = ToolOption(f"{_RELOADER}/auto", "true", _BOOLEAN, (LIVE, TEMPLATE))
-RELOADER_AUTO_FOR: Final = {
+RELOADER_AUTO_FOR: Final = frozendict() | {
     "ConfigMap": ToolOption(f"configmap.{_RELOADER}/auto", "true", _BOOLEAN, (LIVE, TEMPLATE)),
     "Secret": ToolOption(f"secret.{_RELOADER}/auto", "true", _BOOLEAN, (LIVE, TEMPLATE)),
 }
-RELOADER_PATTERNS: Final = {
+RELOADER_PATTERNS: Final = frozendict() | {
     "ConfigMap": ToolOption(f"configmap.{_RELOADER}/reload", "", _LIST, (LIVE, TEMPLATE)),
     "Secret": ToolOption(f"secret.{_RELOADER}/reload", "", _LIST, (LIVE, TEMPLATE)),
 }
 # The same file, checkIfResourceIsExcluded.
-RELOADER_EXCLUDED: Final = {
+RELOADER_EXCLUDED: Final = frozendict() | {
     "ConfigMap": ToolOption(f"configmaps.exclude.{_RELOADER}/reload", "", _LIST, (LIVE,)),
     "Secret": ToolOption(f"secrets.exclude.{_RELOADER}/reload", "", _LIST, (LIVE,)),
 }

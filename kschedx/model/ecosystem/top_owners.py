@@ -85,7 +85,7 @@ TOPS_BY_LABEL: Final = (
 )
 """The rules that find a pod's top-level owner from its labels. The first match applies."""
 
-OTHER_OWNERS: Final = {
+OTHER_OWNERS: Final = frozendict() | {
     "actions.github.com": ("EphemeralRunnerSet",),
     "apps.openshift.io": ("DeploymentConfig",),
     "cassandra.datastax.com": ("CassandraDatacenter",),
@@ -95,7 +95,7 @@ OTHER_OWNERS: Final = {
     "tekton.dev": ("PipelineRun",),
 }
 """Further well-known kinds that own pods, by API group. kschedx does not know their fields."""
-SHORT_NAMES: Final = {"dc": "deploymentconfig"}
+SHORT_NAMES: Final = frozendict() | {"dc": "deploymentconfig"}
 """The short names that kubectl accepts for kinds in `OTHER_OWNERS`, each with its full name."""
 PUBLIC_OWNERS: Final = frozenset(
     {

@@ -18,7 +18,7 @@ import msgspec.inspect as types
 from kschedx.base.credentials import without_credentials
 from kschedx.base.record import replace
 from kschedx.model.api.cluster_autoscaler import DAEMON_POD_ANNOTATION, SCALE_UP_DELAY_ANNOTATION
-from kschedx.model.api.meta import StringMap, Struct
+from kschedx.model.api.meta import StringMap
 from kschedx.model.api.optional import (
     ELASTIC_JOB_ANNOTATION,
     EXTENDED_RESOURCE_CLAIM,
@@ -29,6 +29,7 @@ from kschedx.model.api.optional import (
 from kschedx.model.api.pod import PodCondition
 from kschedx.model.api.quantity import is_quantity
 from kschedx.model.api.scheduling import EXPENDABLE_ANNOTATION
+from kschedx.model.api.struct import Struct
 from kschedx.model.api.vertical_autoscaler import STARTUP_BOOST, VPA_UPDATES, VpaUpdates
 from kschedx.model.api.webhooks import ValidatingPolicySpec
 from kschedx.model.api.workloads.argo_rollout import SCALE_DOWN_DEADLINE
@@ -71,8 +72,12 @@ from kschedx.model.snapshot.custom_resources import (
 )
 from kschedx.model.snapshot.field_categories import FIELD_CATEGORIES
 from kschedx.model.snapshot.texts import TextCategory
+lazy from kschedx.model.api import kueue
+lazy from kschedx.model.cel.policy_reads import with_only_reads
+lazy from kschedx.model.snapshot.kueue_settings import trim_to_kueue_settings
+lazy from kschedx.model.snapshot.volcano_settings import trim_to_volcano_settings
 
-ANNOTATIONS: Final[Mapping[str, TextCategory]] = {
+ANNOTATIONS: Final[Mapping[str, TextCategory]] = frozendict() | {
     "controller.kubernetes.io/pod-deletion-cost": TextCategory.NUMBER,
     "deployment.kubernetes.io/desired-replicas": TextCategory.NUMBER,
     "deployment.kubernetes.io/max-replicas": TextCategory.NUMBER,
@@ -225,8 +230,6 @@ def _fields_of(cls: Any) -> tuple[types.Field, ...]:
 @cache
 def fields_of_types() -> Mapping[Any, tuple[types.Field, ...]]:
     """Return the fields of every API type, including nested types and Kueue's settings."""
-    from kschedx.model.api import kueue
-
     return _with_nested_types([kueue.KueueSettings, *(kind.type for kind in kinds.SAVED)])
 
 
@@ -302,20 +305,15 @@ def _allowed_condition(condition: PodCondition) -> PodCondition:
 
 def _allowed_configuration(data: StringMap) -> StringMap:
     """Reduce a ConfigMap's data to Volcano's and Kueue's settings and the autoscaler's status."""
-    from kschedx.model.snapshot.kueue_settings import trim_to_kueue_settings
-    from kschedx.model.snapshot.volcano_settings import trim_to_volcano_settings
-
     return trim_to_volcano_settings(data) | trim_to_status(data) | trim_to_kueue_settings(data)
 
 
 def _allowed_policy(spec: ValidatingPolicySpec) -> ValidatingPolicySpec:
     """Reduce a policy's expressions, which may quote any value, to the fields that they read."""
-    from kschedx.model.cel.policy_reads import with_only_reads
-
     return with_only_reads(spec)
 
 
-_ALLOW_LIST_CONVERSIONS: Final[Mapping[TextCategory, Conversion]] = {
+_ALLOW_LIST_CONVERSIONS: Final[Mapping[TextCategory, Conversion]] = frozendict() | {
     TextCategory.ANNOTATIONS: _allowed_annotations,
     TextCategory.CONFIGURATION: _allowed_configuration,
     TextCategory.FACTS: lambda facts: facts.found_on_reading,

@@ -27,13 +27,11 @@ from kschedx.model.api.node import Node
 from kschedx.model.ecosystem.event_phrases import only_phrases
 from kschedx.model.ecosystem.quota_figures import quota_figures
 from kschedx.model.snapshot.legacy_status import parse_legacy_status
+lazy from kschedx.model.snapshot.yaml_values import documents
 
 
 def yaml_values(text: str, name: str) -> Iterator[Any]:
     """Yield the YAML documents of a text in a ConfigMap. `name` is used in error messages."""
-    # Not at the top: few clusters have these texts, and the parser takes time to load.
-    from kschedx.model.snapshot.yaml_values import documents
-
     return (document.value for document in documents(text, name))
 
 

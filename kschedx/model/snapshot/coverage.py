@@ -8,8 +8,6 @@ The readers of the input fill in the fields. All other code asks the methods, so
 has one answer. A kind is given by its name, such as "Pod" or "Cluster.postgresql.cnpg.io".
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from enum import Enum, auto
 from functools import cached_property

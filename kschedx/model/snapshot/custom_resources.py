@@ -18,9 +18,10 @@ from msgspec.structs import force_setattr
 
 from kschedx.base.nested_values import split_path, value_at
 from kschedx.model.api.json_patch import as_document
-from kschedx.model.api.meta import Object, Struct
+from kschedx.model.api.meta import Object
 from kschedx.model.api.numbers import Int32
 from kschedx.model.api.pod import PodSpec
+from kschedx.model.api.struct import Struct
 from kschedx.model.ecosystem.compared_operators import COMPARED_OPERATORS, OperatorAdditions
 from kschedx.model.ecosystem.operator_roles import only_roles
 from kschedx.model.ecosystem.operators import OWNER_KINDS
@@ -38,6 +39,7 @@ from kschedx.model.ecosystem.owner_kind import (
     Scalar,
 )
 from kschedx.model.ecosystem.pod_replacement import REPLACEMENTS, UNKNOWN_OPERATOR
+lazy from kschedx.model.api.convert import convert, keep_string_spellings
 
 UNREADABLE: Final = "unreadable"
 """The value that replaces a field of the wrong type. One bad resource must not hide a cluster."""
@@ -130,7 +132,7 @@ def _define_subclass(group: str, kind: str) -> Any:
     )
 
 
-TYPES: Final[Mapping[tuple[str, str], type[CustomResource]]] = {
+TYPES: Final[Mapping[tuple[str, str], type[CustomResource]]] = frozendict() | {
     key: _define_subclass(*key)
     for key, owner_kind in OWNER_KINDS.items()
     if owner_kind.plural_and_version
@@ -283,7 +285,7 @@ def change_pod_setting(setting: str, value: Any, change: Callable[[PodSpec], Pod
     return plain or _EMPTY_VALUE_TYPES.get(setting, dict)()
 
 
-_EMPTY_VALUE_TYPES: Final[Mapping[str, Callable[[], Any]]] = {
+_EMPTY_VALUE_TYPES: Final[Mapping[str, Callable[[], Any]]] = frozendict() | {
     CONTAINERS: list,
     INIT_CONTAINERS: list,
     SCHEDULER: str,
@@ -297,8 +299,6 @@ _EMPTY_VALUE_TYPES: Final[Mapping[str, Callable[[], Any]]] = {
 
 def _convert_to_type(value: Any, cls: Any) -> Any:
     """Convert plain values into an instance of `cls`. Raises WrongTypeError."""
-    from kschedx.model.api.convert import convert, keep_string_spellings
-
     return convert(keep_string_spellings(value, cls), cls)
 
 

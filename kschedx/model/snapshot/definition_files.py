@@ -14,6 +14,7 @@ import msgspec
 from kschedx.base.errors import KschedxError
 from kschedx.base.nested_values import mappings_in_list, text_at, value_at
 from kschedx.model.api.schema import Value
+lazy from kschedx.model.snapshot.yaml_values import documents
 
 DEFINITION: Final = "CustomResourceDefinition"
 _SEPARATOR: Final = rb"\n---(?=\s)"
@@ -71,8 +72,6 @@ class DefinitionFiles:
                         yield item
 
     def _parse(self, name: str, text: bytes) -> list[Any]:
-        from kschedx.model.snapshot.yaml_values import documents
-
         try:
             if name.endswith(".json"):
                 return [msgspec.json.decode(text)]

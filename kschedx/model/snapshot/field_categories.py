@@ -8,7 +8,7 @@ from typing import Final
 
 from kschedx.model.snapshot.texts import TextCategory
 
-_FIELDS_BY_CATEGORY: Final[Mapping[TextCategory, str]] = {
+_FIELDS_BY_CATEGORY: Final[Mapping[TextCategory, str]] = frozendict() | {
     TextCategory.ADDRESS: """
         ContainerPort.host_ip ServiceSpec.cluster_ip ServiceSpec.external_ips IPBlock.cidr
         IPBlock.excepted
@@ -259,7 +259,7 @@ _FIELDS_BY_CATEGORY: Final[Mapping[TextCategory, str]] = {
     """,
 }
 """The string fields of each category, as "Type.field", separated by whitespace."""
-FIELD_CATEGORIES: Final = {
+FIELD_CATEGORIES: Final = frozendict() | {
     field: category for category, fields in _FIELDS_BY_CATEGORY.items() for field in fields.split()
 }
 """The category of each string field, keyed by "Type.field".

@@ -15,6 +15,7 @@ from collections.abc import Iterator, Mapping
 from functools import cache
 from pathlib import Path
 from typing import Any, Final
+lazy from importlib import resources
 
 import msgspec
 
@@ -69,8 +70,6 @@ class _Ec2Spec(Record):
 @cache
 def ec2_instance_types() -> tuple[InstanceType, ...]:
     """Return all EC2 instance types, offered in any zone."""
-    from importlib import resources
-
     content = gzip.decompress(
         (resources.files("kschedx.model.snapshot") / "machines" / _TABLE).read_bytes()
     )

@@ -392,7 +392,7 @@ LINK_ENDS: Final = (
 They do not affect scheduling, so they are not in `ALL`, and a request treats them like kinds
 without a type. A snapshot has their typed objects only if the command can change a link.
 """
-LINK_END_BY_NAME: Final = {
+LINK_END_BY_NAME: Final = frozendict() | {
     f"{kind.kind}.{group}" if kind.is_custom else kind.name: kind
     for kind in LINK_ENDS
     for group in kind.groups
@@ -439,7 +439,7 @@ WORKLOADS: Final = tuple(
 )
 """The kinds that create pods, in the order in which messages name them."""
 POD_OWNERS: Final[tuple[type[PodOwner], ...]] = (*WORKLOADS, CronJob)
-WORKLOADS_BY_NAME: Final = {kind.kind_name: kind for kind in WORKLOADS}
+WORKLOADS_BY_NAME: Final = frozendict() | {kind.kind_name: kind for kind in WORKLOADS}
 ROLLED_OUT: Final = tuple(kind for kind in _IMPORTED_TYPES if issubclass(kind, Rollable))
 """The kinds that roll out a changed pod template."""
 APPLIED_WORKLOADS: Final[tuple[type[Workload], ...]] = (
@@ -462,7 +462,7 @@ ReplicaSets and ControllerRevisions are among them, as their templates show what
 """
 OTHER_APPLIED_KINDS: Final[tuple[type[Object], ...]] = (PersistentVolumeClaim, Service)
 """The kinds besides workloads for which kschedx works out who has applied which field."""
-BY_NAME: Final = {kind.name: kind for kind in ALL}
+BY_NAME: Final = frozendict() | {kind.name: kind for kind in ALL}
 BY_TYPE: Final = LazyDict[_Type, Kind](
     lambda kind: BY_NAME.get(kind.kind_name) or LINK_END_BY_NAME[kind.kind_name]
 )
@@ -476,7 +476,7 @@ WORKLOAD_WORDS: Final = tuple(
     (*BY_TYPE[kind].short_names, kind.kind_name.lower())[0] for kind in WORKLOADS
 )
 """The shortest name that kubectl accepts for each workload kind, such as "deploy"."""
-_BY_GROUP: Final[dict[tuple[str, str], Kind]] = {
+_BY_GROUP: Final[frozendict[tuple[str, str], Kind]] = frozendict() | {
     (group, kind.kind): kind for kind in ALL for group in kind.groups
 }
 """The kinds by API group and by the `kind` in manifests."""
@@ -569,7 +569,7 @@ def parse_object_name(text: str, namespace: str = "default") -> tuple[type[Objec
     return kind.type, kind.key(parts[-1], parts[0] if len(parts) > 1 else namespace)
 
 
-POD_SPEC_PATHS: Final[Mapping[str, str]] = {
+POD_SPEC_PATHS: Final[Mapping[str, str]] = frozendict() | {
     "Pod": "/spec",
     "CronJob": "/spec/jobTemplate/spec/template/spec",
     **{

@@ -16,10 +16,11 @@ import msgspec
 
 from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.record import replace
-from kschedx.model.api.meta import Object, Struct, with_facts
+from kschedx.model.api.meta import Object, with_facts
 from kschedx.model.api.node import Node
 from kschedx.model.api.policy import LimitRange
 from kschedx.model.api.saved_facts import ManagerWrite
+from kschedx.model.api.struct import Struct
 from kschedx.model.snapshot.snapshot import Original
 
 _SCHEDULING_FIELDS: Final = ("spec.unschedulable", "spec.taints")
@@ -175,7 +176,7 @@ def _is_after_joining(time: str, node: Object) -> bool:
 
 MANAGED_FIELDS_SUMMARIZERS: Final[
     Mapping[type[Object], Callable[[Object, Original | msgspec.Raw], Object]]
-] = {
+] = frozendict() | {
     Node: _with_writers,
     LimitRange: _with_last_write,
 }

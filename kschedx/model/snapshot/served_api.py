@@ -16,6 +16,7 @@ from kschedx.base.nested_values import mappings_in_list
 from kschedx.base.record import Record, replace
 from kschedx.model.api.schema import Value
 from kschedx.model.snapshot.coverage import Found, Gap, Unknown
+lazy from kschedx.model.api.served_kinds import is_stable, served_kinds
 
 SAVED_KIND: Final = "ServedKinds"
 """The kind of the items in which a snapshot file has the kinds of one API version."""
@@ -45,8 +46,6 @@ class ServedKind(Record):
 @cache
 def built_in_kind(api_version: str, kind: str) -> ServedKind | None:
     """Return one of Kubernetes' own kinds; None if no supported release has it in this version."""
-    from kschedx.model.api.served_kinds import served_kinds
-
     is_namespaced = served_kinds().get((api_version, kind))
     if is_namespaced is None:
         return None
@@ -59,8 +58,6 @@ def built_in_kind(api_version: str, kind: str) -> ServedKind | None:
 
 @cache
 def _built_in_groups() -> frozenset[str]:
-    from kschedx.model.api.served_kinds import served_kinds
-
     return frozenset({"extensions", *(version.rpartition("/")[0] for version, _ in served_kinds())})
 
 
@@ -229,8 +226,6 @@ def encode_api(
 
 def is_always_served(api_version: str) -> bool:
     """Return whether an API version is one of Kubernetes' stable ones, which the release tells."""
-    from kschedx.model.api.served_kinds import is_stable
-
     return is_stable(api_version) and not needs_definition(api_version)
 
 

@@ -13,7 +13,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from functools import cache
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
 from msgspec import DecodeError, json
 from msgspec.structs import force_setattr
@@ -32,9 +32,7 @@ from kschedx.model.snapshot.definition_files import NO_DEFINITION_FILES, Definit
 from kschedx.model.snapshot.on_demand import OnDemand, Part, read_so_far
 from kschedx.model.snapshot.served_api import UNKNOWN_API, ServedApi
 from kschedx.model.snapshot.server_review import ServerReview
-
-if TYPE_CHECKING:
-    from kschedx.model.api.pod_links import ServiceAddress
+lazy from kschedx.model.api.pod_links import ServiceAddress
 
 CLUSTER_SCOPED: Final = frozenset(
     kind.name for kind in (*kinds.ALL, *kinds.LINK_ENDS) if not kind.namespaced

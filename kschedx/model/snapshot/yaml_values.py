@@ -14,7 +14,7 @@ expansion of aliases are limited. Text after the end of a document is an error.
 import base64
 import binascii
 import math
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Mapping
 from decimal import Decimal
 from functools import cached_property, lru_cache
 from typing import Any, Final
@@ -32,7 +32,7 @@ MAX_ALIASED: Final = 1_000_000
 
 Scalar = str | int | float | bool | None
 
-_KEYWORDS: Final[dict[str, Scalar]] = {
+_KEYWORDS: Final[frozendict[str, Scalar]] = frozendict() | {
     **dict.fromkeys(("", "~", "null", "Null", "NULL")),
     **dict.fromkeys(("true", "True", "TRUE"), True),
     **dict.fromkeys(("false", "False", "FALSE"), False),
@@ -64,7 +64,7 @@ A smaller whole float, such as 1e3, is written as 1000 and so turns into an inte
 _PLACES_TO_DEPTH: Final = 3
 """Nesting depth up to which line numbers are recorded. API objects never start deeper."""
 _TAG: Final = "tag:yaml.org,2002:"
-_TAGGED_TYPES: Final[dict[str, tuple[type, ...]]] = {
+_TAGGED_TYPES: Final[frozendict[str, tuple[type, ...]]] = frozendict() | {
     f"{_TAG}bool": (bool,),
     f"{_TAG}int": (int,),
     f"{_TAG}float": (int, float),
@@ -178,7 +178,7 @@ class _Reader:
         self._as_written = as_written
         self.max_depth = MAX_DEPTH
         self.max_aliased = MAX_ALIASED
-        self.words: dict[str, bool] = {}
+        self.words: Mapping[str, bool] = {}
         """The unquoted words that are booleans, besides true and false."""
         self._open: list[_Collection] = []
         """The mappings and lists that have begun but not ended, with the innermost last."""

@@ -20,7 +20,7 @@ from kschedx.replay.simulate.effect import Effect
 from kschedx.replay.simulate.outcome import Outcome
 from kschedx.rows.row import Row
 
-_FOLLOW_UP: Final[Mapping[str, str]] = {
+_FOLLOW_UP: Final[Mapping[str, str]] = frozendict() | {
     **dict.fromkeys(
         ("Pod", "PersistentVolumeClaim", "ResourceClaim", "Job", "Job.batch.volcano.sh"),
         ", then recreate it",

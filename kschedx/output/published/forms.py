@@ -15,7 +15,7 @@ class Form[Internal](Protocol):
         """Convert an internal value."""
 
 
-_MODULE_BY_PACKAGE: Final[Mapping[str, str]] = {
+_MODULE_BY_PACKAGE: Final[Mapping[str, str]] = frozendict() | {
     "kschedx.advice": "fixes",
     "kschedx.changes.scenarios.drain": "drains",
     "kschedx.changes.scenarios.rollout": "rollouts",

@@ -52,7 +52,7 @@ _MAX_TEXT_LENGTH: Final = 600
 """Maximum number of characters in one text of an answer."""
 _MAX_COMMAND_LENGTH: Final = 1200
 """If a fix's commands have more characters, they are omitted: a cut command is unsafe."""
-_SENTENCE_TEMPLATES: Final = {
+_SENTENCE_TEMPLATES: Final = frozendict() | {
     "assumed": "This assumes that {}",
     "at-the-end": "At the end, {}",
     "does-not-help": "It does not help to {}",

@@ -14,7 +14,7 @@ from kschedx.findings.own_settings import SettingChange
 from kschedx.output.reports.assumed_cluster import AssumedCluster
 from kschedx.output.reports.check import CheckReport
 
-_COMMANDS: Final = {
+_COMMANDS: Final = frozendict() | {
     Severity.ERROR: "error",
     Severity.WARNING: "warning",
     Severity.NOTE: "notice",

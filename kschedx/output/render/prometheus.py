@@ -12,24 +12,27 @@ from kschedx.output.reports.printable import printable_report
 from kschedx.output.reports.watch import FaultyWorkload, PendingWorkload, WatchReport
 
 CONTENT_TYPE: Final = "text/plain; version=0.0.4; charset=utf-8"
-_PENDING_GAUGES: Final[dict[str, tuple[str, Callable[[PendingWorkload], int | None]]]] = {
-    "kschedx_pending_pods": (
-        "Pending pods of a workload, by the code of the most important cause.",
-        lambda workload: workload.pods,
-    ),
-    "kschedx_pending_pods_preemption_helps": (
-        "How many of them preemption would make room for.",
-        lambda workload: workload.preemption_helps,
-    ),
-    "kschedx_pending_pods_new_node_helps": (
-        "How many of them would fit one more node like an existing one.",
-        lambda workload: workload.new_node_helps,
-    ),
-    "kschedx_pending_seconds": (
-        "Age of the oldest of them.",
-        lambda workload: workload.seconds,
-    ),
-}
+_PENDING_GAUGES: Final[frozendict[str, tuple[str, Callable[[PendingWorkload], int | None]]]] = (
+    frozendict()
+    | {
+        "kschedx_pending_pods": (
+            "Pending pods of a workload, by the code of the most important cause.",
+            lambda workload: workload.pods,
+        ),
+        "kschedx_pending_pods_preemption_helps": (
+            "How many of them preemption would make room for.",
+            lambda workload: workload.preemption_helps,
+        ),
+        "kschedx_pending_pods_new_node_helps": (
+            "How many of them would fit one more node like an existing one.",
+            lambda workload: workload.new_node_helps,
+        ),
+        "kschedx_pending_seconds": (
+            "Age of the oldest of them.",
+            lambda workload: workload.seconds,
+        ),
+    }
+)
 """For each gauge on Pending pods, its help text and the function that gets its value."""
 
 

@@ -22,7 +22,7 @@ from kschedx.output.reports.check import CheckReport
 SCHEMA: Final = (
     "https://docs.oasis-open.org/sarif/sarif/v2.1.0/errata01/os/schemas/sarif-schema-2.1.0.json"
 )
-_RULE_INDEXES: Final = {rule.code: index for index, rule in enumerate(RULES)}
+_RULE_INDEXES: Final = frozendict() | {rule.code: index for index, rule in enumerate(RULES)}
 """The position of each rule in the run's list of rules, by its code."""
 
 

@@ -26,7 +26,7 @@ from kschedx.replay.engine.causes.optional import (
 )
 from kschedx.replay.engine.rules import IgnoredRejection
 
-_STATE_ONCE_FIXED: Final[ByClass[str]] = {
+_STATE_ONCE_FIXED: Final[ByClass[str]] = frozendict() | {
     claims.ClaimNotFound: "exists and is bound",
     claims.EphemeralClaimPending: "exists and is bound",
     claims.ClaimOfAnotherPod: "belongs to the pod",

@@ -48,7 +48,7 @@ from kschedx.replay.apiserver.evidence import WriteEvidence
 from kschedx.replay.simulate.effect import Effect, worst_per_workload
 from kschedx.rows.row import Row
 
-_SENTENCE_IF_UNCERTAIN: Final = {
+_SENTENCE_IF_UNCERTAIN: Final = frozendict() | {
     Verdict.REFUSED: "the change may be refused.",
     Verdict.STUCK: "the change may not complete.",
     Verdict.UNSAFE: "the change may do harm.",

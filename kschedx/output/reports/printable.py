@@ -4,8 +4,6 @@ An object's name or an event's message could otherwise send escape sequences to 
 report is an immutable tree of records, so `replace_parts` copies the parts that have to change.
 """
 
-from __future__ import annotations
-
 import enum
 from collections.abc import Callable, Mapping
 from contextlib import suppress

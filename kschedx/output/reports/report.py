@@ -18,7 +18,7 @@ from kschedx.diagnosis.topic import Topic, TopicParagraph
 from kschedx.model.cluster.wording.references import PodReference
 from kschedx.output.markers import NodeNames, published
 
-_SEARCH_NAMES: Final = {
+_SEARCH_NAMES: Final = frozendict() | {
     SearchKind.FIXES: "the search for fixes",
     SearchKind.FURTHER_FIXES: "the search for further fixes",
     SearchKind.BLAME: "the search for the part of the change that is to blame",

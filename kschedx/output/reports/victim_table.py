@@ -27,7 +27,7 @@ from kschedx.rows.evictions import work_seconds
 
 VICTIM_HEADINGS: Final = ("EVICTED", "PRIORITY", "NODE", "THEN")
 _MAX_LINES: Final = 8
-AFTERMATH_WORDS: Final = {
+AFTERMATH_WORDS: Final = frozendict() | {
     Aftermath.GONE: "is gone for good; it has no controller",
     Aftermath.FAILS_JOB: "its Job fails",
     Aftermath.STAYS_PENDING: "stays Pending",

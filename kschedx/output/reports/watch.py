@@ -4,8 +4,6 @@ A report describes one moment. `WatchReport.changes_since` compares two of them,
 for each workload that has changed, such as "shop Deployment/web: No pod is Pending.".
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kschedx.base.record import Record

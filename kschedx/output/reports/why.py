@@ -39,14 +39,17 @@ from kschedx.replay.simulate.effect import Effect, harmed_effects
 from kschedx.rows.effects import loss_clause
 from kschedx.rows.row import Label, Row
 
-_AGREEMENT_WORDS: Final = {
+_AGREEMENT_WORDS: Final = frozendict() | {
     AgreementStatus.AGREES: "matching",
     AgreementStatus.DIFFERS: "different",
     AgreementStatus.NONE_RECORDED: "missing",
     AgreementStatus.NOT_COMPARABLE: "not compared",
 }
 """The word for each result of comparing the real scheduler's message with the computed one."""
-_VERBS_BY_KIND: Final = {"PodDisruptionBudget": "covers", "PersistentVolumeClaim": "is used by"}
+_VERBS_BY_KIND: Final = frozendict() | {
+    "PodDisruptionBudget": "covers",
+    "PersistentVolumeClaim": "is used by",
+}
 """The verb that replaces "has" in "X has 3 Pending pods", for kinds that do not own their pods."""
 
 

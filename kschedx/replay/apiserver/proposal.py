@@ -41,6 +41,7 @@ from kschedx.replay.apiserver.objects.documents import (
 from kschedx.replay.apiserver.objects.named import RequestedObject
 from kschedx.replay.apiserver.objects.version import NO_VERSION, Knowledge, Version
 from kschedx.replay.apiserver.write import schema_in
+lazy from kschedx.model.snapshot.admission.pod_links import with_edited_pod_links, with_pod_links
 
 _UNLINKED_FIELDS: Final = frozenset(
     (
@@ -266,9 +267,6 @@ def _with_links(item: Object, document: Value, *, is_whole: bool = True) -> Obje
     """Return a written object with the links of its pods. `document` may have only some fields."""
     if not template_in(item, document) or not (is_whole or item.metadata.facts.links):
         return item
-    # Imported here, because most answers of `why` need no links.
-    from kschedx.model.snapshot.admission.pod_links import with_edited_pod_links, with_pod_links
-
     return with_pod_links(item, document) if is_whole else with_edited_pod_links(item, document)
 
 

@@ -87,6 +87,8 @@ from kschedx.replay.apiserver.write import (
     Write,
     schema_in,
 )
+lazy from kschedx.replay.apiserver.definitions.validation import validate_by_definition
+lazy from kschedx.replay.apiserver.validation.gitops_validation import validate_by_own_rules
 
 PROTECTED_NAMESPACES: Final = ("default", "kube-public", "kube-system")
 """The namespaces that the API server refuses to delete."""
@@ -487,8 +489,6 @@ class Server:
         named = proposal.requested_object
         found = self._look_up(proposal.after.document)
         if definition := found.definition:
-            from kschedx.replay.apiserver.definitions.validation import validate_by_definition
-
             is_unknown = not proposal.before.document and self.why_unknown(named) is not None
             return validate_by_definition(proposal, definition, is_old_unknown=is_unknown)
         is_of_gitops = (named.group, named.kind.name.partition(".")[0]) in GITOPS_KINDS
@@ -496,8 +496,6 @@ class Server:
             return Validation(has_definition=found.is_validated_elsewhere)
         if not (is_of_gitops or named.kind.name == "AppProject.argoproj.io"):
             return Validation()
-        from kschedx.replay.apiserver.validation.gitops_validation import validate_by_own_rules
-
         return validate_by_own_rules(proposal)
 
     def try_patch(self, write: Stored, patch: tuple[str, Any], manager: str) -> Stored | Refused:

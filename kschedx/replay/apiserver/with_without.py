@@ -22,6 +22,9 @@ from kschedx.model.api.workloads.statefulset import StatefulSet
 from kschedx.model.snapshot.admission.requirements import CONFIG_KINDS, data_keys_in
 from kschedx.model.snapshot.bare_names import full_name
 from kschedx.model.snapshot.snapshot import Snapshot
+lazy from kschedx.model.api.volcano import PodGroup
+lazy from kschedx.model.cluster.scheduling.pod_groups import VOLCANO_JOB_KIND
+lazy from kschedx.replay.apiserver.server import Server
 
 ObjectName = tuple[type[Object], str]
 """An object's type and its key in a Snapshot."""
@@ -70,9 +73,6 @@ def _without_gang(snapshot: Snapshot, job: Object) -> Snapshot:
 
     The garbage collector deletes them. No simulated controller does, as it would for a workload.
     """
-    from kschedx.model.api.volcano import PodGroup
-    from kschedx.model.cluster.scheduling.pod_groups import VOLCANO_JOB_KIND
-
     for kind in (PodGroup, Pod):
         for key, item in list(snapshot.all(kind).items()):
             owner = item.metadata.controller
@@ -85,9 +85,6 @@ def _without_gang(snapshot: Snapshot, job: Object) -> Snapshot:
 
 def _with_added(snapshot: Snapshot, added: Snapshot) -> Snapshot:
     """Return the snapshot with the objects, notes and warnings of `added`."""
-    # The import is local for a fast start: most commands write no object.
-    from kschedx.replay.apiserver.server import Server
-
     server = Server(snapshot, Release())
     server.put(added)
     items = (item for by_key in added.objects.values() for item in by_key.values())

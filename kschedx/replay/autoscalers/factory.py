@@ -2,11 +2,9 @@
 
 Whether a Pending pod will get a new node depends on whether the cluster runs Karpenter, Cluster
 Autoscaler, both or neither. A model is valid for one state of the cluster, so this module returns a
-factory that makes a model for any state. The models are imported locally, so that a cluster without
+factory that makes a model for any state. The models are imported lazily, so that a cluster without
 an autoscaler does not have to load them.
 """
-
-from __future__ import annotations
 
 from collections.abc import Callable
 from functools import cache, partial, reduce
@@ -30,6 +28,18 @@ from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.model.snapshot.unusual_pods import pods_where
 from kschedx.replay.autoscalers.autoscaler import Autoscaler, AutoscalerSettings
 from kschedx.replay.engine.scheduler import Ability, Scheduler
+lazy from kschedx.model.snapshot.instance_types import ec2_instance_types
+lazy from kschedx.replay.autoscalers.catalogue import catalogue
+lazy from kschedx.replay.autoscalers.cluster_autoscaler.answers import NodeGroupAnswers
+lazy from kschedx.replay.autoscalers.combined import TwoAutoscalers
+lazy from kschedx.replay.autoscalers.karpenter.launches import Launches
+lazy from kschedx.replay.autoscalers.karpenter.provisioner import Provisioner
+lazy from kschedx.replay.autoscalers.karpenter_answer import (
+    Karpenter,
+    KarpenterAnswers,
+    features_by_pool,
+)
+lazy from kschedx.replay.autoscalers.unread_node_pools import UnreadNodePools
 
 AutoscalerFactory = Callable[[ClusterView], Autoscaler]
 """A function that takes a cluster state and returns an autoscaler model for it."""
@@ -75,8 +85,6 @@ def autoscaler_of(
 
 
 def _combine(first: AutoscalerFactory, second: AutoscalerFactory) -> AutoscalerFactory:
-    from kschedx.replay.autoscalers.combined import TwoAutoscalers
-
     return partial(TwoAutoscalers, first, second)
 
 
@@ -88,8 +96,6 @@ def _detect_cluster_autoscaler(
         return None
     if autoscaler_status(snapshot) is None and not _has_cluster_autoscaler_signs(snapshot):
         return None
-    from kschedx.replay.autoscalers.cluster_autoscaler.answers import NodeGroupAnswers
-
     return partial(NodeGroupAnswers, scheduler=scheduler)
 
 
@@ -100,18 +106,7 @@ def _detect_karpenter(
         if not lacks_node_pools(snapshot):
             return None
         # The cluster has nodes from Karpenter, but the input lacks their NodePools.
-        from kschedx.replay.autoscalers.unread_node_pools import UnreadNodePools
-
         return UnreadNodePools
-    from kschedx.model.snapshot.instance_types import ec2_instance_types
-    from kschedx.replay.autoscalers.catalogue import catalogue
-    from kschedx.replay.autoscalers.karpenter.launches import Launches
-    from kschedx.replay.autoscalers.karpenter.provisioner import Provisioner
-    from kschedx.replay.autoscalers.karpenter_answer import (
-        Karpenter,
-        KarpenterAnswers,
-        features_by_pool,
-    )
 
     @cache  # Built on first use, and shared by the models of all states of the cluster.
     def karpenter() -> Karpenter:

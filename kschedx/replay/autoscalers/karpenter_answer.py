@@ -57,6 +57,7 @@ from kschedx.replay.autoscalers.scale_up import (
 )
 from kschedx.replay.autoscalers.shortfalls import NodePoolShortfall
 from kschedx.replay.engine.scheduler import Ability, Scheduler
+lazy from kschedx.replay.autoscalers.karpenter.needs import NodePoolChangeSearch
 
 
 class Karpenter(Record):
@@ -280,8 +281,6 @@ class KarpenterAnswers(Autoscaler):
         return replace(base, group_answers=answers, will_retry=retries, notes=notes)
 
     def shortfalls(self, pod: Pod) -> Iterator[NodePoolShortfall]:
-        from kschedx.replay.autoscalers.karpenter.needs import NodePoolChangeSearch
-
         pods = [pod, *self._waiting_siblings(pod)]
         planning = self._planning(pods)
         starting = self._starting_machines(planning.first, pods)

@@ -10,7 +10,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from functools import cached_property
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from kschedx.base.record import Record, field
 from kschedx.base.words import join_names
@@ -18,10 +18,7 @@ from kschedx.model.api.label_syntax import join_errors
 from kschedx.model.cluster.views.pod_view import PodView
 from kschedx.replay.engine.causes.cause import FITS, Cause, FilterFailed, FilterResult
 from kschedx.replay.engine.traces import NodeTrace, PluginResult, Traces
-
-if TYPE_CHECKING:
-    from kschedx.replay.engine.batch import Batch
-
+lazy from kschedx.replay.engine.batch import Batch
 
 UNKNOWN_SCORING: Final = "the scoring of this pod's scheduler"
 """The text in `Attempt.not_modelled` if kschedx does not know how the scheduler scores nodes.

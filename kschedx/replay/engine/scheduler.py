@@ -6,12 +6,10 @@ rejects it. Nothing is changed, so callers can also ask about clusters that they
 every engine can answer every question; see `Ability`.
 """
 
-from __future__ import annotations
-
 import copy
 import enum
 from collections.abc import Iterable, Mapping, Sequence
-from typing import TYPE_CHECKING, ClassVar, Self
+from typing import ClassVar, Self
 
 from kschedx.base.errors import UsageError
 from kschedx.base.words import OnProgress, no_progress
@@ -24,10 +22,8 @@ from kschedx.replay.engine.plugin import CycleError
 from kschedx.replay.engine.queue import Rank, SimulatedQueue
 from kschedx.replay.engine.rules import HypotheticalRules, Rules
 from kschedx.replay.engine.traces import PluginResult
-
-if TYPE_CHECKING:
-    from kschedx.model.api.devices import ResourceClaim
-    from kschedx.replay.engine.batch import Batch, VictimSearch
+lazy from kschedx.model.api.devices import ResourceClaim
+lazy from kschedx.replay.engine.batch import Batch, VictimSearch
 
 
 class Ability(enum.Enum):

@@ -9,8 +9,6 @@ differ only in amounts, such as the free cpu. Whatever does not depend on the am
 once for each group instead of once for each node.
 """
 
-from __future__ import annotations
-
 from collections.abc import (
     Callable,
     Collection,

@@ -13,8 +13,6 @@ Upstream: kueue pkg/scheduler/{scheduler,fair_sharing_iterator}.go (v0.19.2).
 Differences: full ties, which Kueue breaks by chance, are broken by UID.
 """
 
-from __future__ import annotations
-
 import heapq
 from collections.abc import Hashable, Iterable, Iterator, Mapping, Sequence
 from functools import partial

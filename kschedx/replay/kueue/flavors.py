@@ -8,8 +8,6 @@ user, and a "slot" is a pair of a flavor and a resource.
 Upstream: kueue pkg/scheduler/flavorassigner, getAssignments in pkg/scheduler (v0.19.2).
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections.abc import Mapping, Sequence
 from enum import IntEnum

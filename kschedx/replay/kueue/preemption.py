@@ -12,8 +12,6 @@ Upstream: kueue pkg/scheduler/preemption (v0.19.2).
 Differences: candidates are listed once for all preemptors, and those that cannot help are left out.
 """
 
-from __future__ import annotations
-
 import math
 from bisect import insort
 from collections.abc import Iterable, Iterator, Mapping, Sequence

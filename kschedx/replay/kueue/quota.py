@@ -8,8 +8,6 @@ flavor and a resource.
 Upstream: kueue pkg/cache/scheduler/{resource_node,fair_sharing}.go (v0.19.2).
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable
 from functools import cache, cached_property

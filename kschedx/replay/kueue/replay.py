@@ -12,8 +12,6 @@ is None. Its `admission_checks` are the admission checks that it waits for, and 
 keeps it from being tried at all, such as a stopped queue.
 """
 
-from __future__ import annotations
-
 import math
 from collections import Counter
 from collections.abc import Iterator

@@ -8,8 +8,6 @@ a Workload, such as a request above its limit.
 Upstream: kueue pkg/workload/{workload,resources}.go, pkg/util/limitrange (v0.19.2).
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from functools import cache
 

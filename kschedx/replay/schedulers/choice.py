@@ -7,13 +7,11 @@ that a choice can be made without importing any scheduler.
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from kschedx.base.record import Record, field
 from kschedx.model.api.core import ConfigMap
-
-if TYPE_CHECKING:
-    from kschedx.replay.schedulers.kube.configuration import KubeBasedName
+lazy from kschedx.replay.schedulers.kube.configuration import KubeBasedName
 
 
 class SchedulerChoice(Record):

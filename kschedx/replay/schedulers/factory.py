@@ -17,6 +17,11 @@ from kschedx.replay.engine.scheduler import Scheduler
 from kschedx.replay.schedulers.choice import SchedulerChoice
 from kschedx.replay.schedulers.kube.configuration import KubeConfiguration, parse_configuration
 from kschedx.replay.schedulers.kube.cycle import KubeScheduler
+lazy from kschedx.replay.schedulers.legacy.cycle import LegacyScheduler
+lazy from kschedx.replay.schedulers.legacy.policy import ResolvedPolicy, parse_policy
+lazy from kschedx.replay.schedulers.volcano import configuration as volcano
+lazy from kschedx.replay.schedulers.volcano.configuration import is_configuration
+lazy from kschedx.replay.schedulers.volcano.scheduler import VolcanoScheduler
 
 
 class Engine(Record):
@@ -42,10 +47,6 @@ def _make_kube_scheduler(release: Release, choice: SchedulerChoice) -> Scheduler
 
 
 def _make_volcano_scheduler(release: Release, choice: SchedulerChoice) -> Scheduler:
-    # Imported here for a fast start, since few clusters have Volcano.
-    from kschedx.replay.schedulers.volcano import configuration as volcano
-    from kschedx.replay.schedulers.volcano.scheduler import VolcanoScheduler
-
     if choice.configuration is not None:
         file = choice.configuration_file
         configuration = volcano.parse_configuration(choice.configuration, file)
@@ -59,10 +60,6 @@ def _make_legacy_scheduler(release: Release, choice: SchedulerChoice) -> Schedul
 
     `release`, the cluster's Kubernetes version, is ignored because this model is always 1.11.
     """
-    # Imported here for a fast start, since few runs need this model.
-    from kschedx.replay.schedulers.legacy.cycle import LegacyScheduler
-    from kschedx.replay.schedulers.legacy.policy import ResolvedPolicy, parse_policy
-
     policy = ResolvedPolicy()
     if choice.configuration is not None:
         policy = parse_policy(choice.configuration, choice.configuration_file)
@@ -70,7 +67,7 @@ def _make_legacy_scheduler(release: Release, choice: SchedulerChoice) -> Schedul
 
 
 DEFAULT_ENGINE: Final = "kube"
-ENGINES: Final[dict[str, Engine]] = {
+ENGINES: Final[frozendict[str, Engine]] = frozendict() | {
     DEFAULT_ENGINE: Engine(_make_kube_scheduler),
     "legacy": Engine(_make_legacy_scheduler, follows_cluster=False),
     VOLCANO: Engine(
@@ -89,8 +86,6 @@ def _choice_for_engine(engine_name: str, choice: SchedulerChoice) -> SchedulerCh
         return choice
     if choice.engine is not None:
         return choice if choice.engine == engine_name else replace(choice, configuration=None)
-    from kschedx.replay.schedulers.volcano.configuration import is_configuration
-
     is_for_volcano = is_configuration(choice.configuration)
     suits_engine = is_for_volcano == (engine_name == VOLCANO)
     return choice if suits_engine else replace(choice, configuration=None)

@@ -10,8 +10,6 @@ Differences: an attempt takes no time. A controller's own status updates trigger
 each change; their number is estimated from recorded rollouts.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from fractions import Fraction
 from typing import Final

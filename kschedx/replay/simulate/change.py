@@ -6,8 +6,6 @@ fix differ from that only in their actions. This file has the common actions. A 
 such as a drain, is a subclass of `Action` in the module that simulates it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import partial
 from typing import TypeGuard

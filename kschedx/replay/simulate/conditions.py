@@ -7,7 +7,6 @@ cluster.
 """
 
 from collections.abc import Callable, Mapping
-from types import MappingProxyType
 
 from kschedx.base.record import Record
 from kschedx.model.api.pod import Pod
@@ -29,7 +28,7 @@ class Conditions(Record):
     """Whether the pods that are not Ready in the snapshot, or their replacements, become Ready."""
     never_ready: Callable[[World, LivePod], bool] | None = None
     """A function that returns True for the new pods that never become Ready."""
-    extra_pods_by_trigger: Mapping[str, Pod] = MappingProxyType({})
+    extra_pods_by_trigger: Mapping[str, Pod] = frozendict()
     """Extra pods to create. For example, {"prod/db-0": pod} creates `pod` when db-0 stops."""
     outside_waits_never_end: bool = False
     """Whether a controller that waits for something outside the simulation waits forever.

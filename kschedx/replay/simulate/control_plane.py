@@ -9,7 +9,6 @@ import copy
 import sys
 from collections.abc import Iterable, Mapping
 from functools import cached_property, lru_cache
-from types import MappingProxyType
 from typing import Final, Self
 
 from kschedx.model.api.pod import Pod
@@ -24,6 +23,7 @@ from kschedx.replay.engine.scheduler import Ability, Decisions, Scheduler
 from kschedx.replay.simulate.actors import Actors
 from kschedx.replay.simulate.initial_state import InitialState
 from kschedx.replay.simulate.refusals import DeniedPods, Refusals
+lazy from kschedx.replay.simulate.assumed_room import AssumedRoomDecisions
 
 _MAX_CACHED_KEYS: Final = 16384
 """Maximum number of pods whose equivalence key is cached."""
@@ -66,7 +66,7 @@ class ControlPlane:
         self,
         scheduler: Scheduler,
         server: Release,
-        others: Mapping[str, Scheduler] = MappingProxyType({}),
+        others: Mapping[str, Scheduler] = frozendict(),
         autoscaling: Autoscaling | None = None,
         refusals: Refusals | None = None,
         *,
@@ -107,8 +107,6 @@ class ControlPlane:
         decisions = self.scheduler.new_decision_cache()
         if not self._assumes_room:
             return decisions
-        from kschedx.replay.simulate.assumed_room import AssumedRoomDecisions
-
         return AssumedRoomDecisions(decisions)
 
     def with_separate_caches(self) -> Self:

@@ -7,8 +7,6 @@ bystander is a workload that loses pods to a change that is not about it. If tho
 expendable, the workload "gives way" instead, which is no harm.
 """
 
-from __future__ import annotations
-
 import enum
 from collections.abc import Iterable, Sequence
 from typing import Final

@@ -9,8 +9,6 @@ A `Choices` selects one order; a plain `Choices()` is the least favourable. `wor
 says that pods have competed for an autoscaler's nodes, and `world.evictions` counts preemptions.
 """
 
-from __future__ import annotations
-
 import enum
 from collections.abc import Callable, Iterator, Sequence
 from functools import cached_property

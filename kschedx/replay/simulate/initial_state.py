@@ -6,8 +6,6 @@ edited snapshot from it, as when a fix is tested. A `LivePod` is a pod with its 
 simulation, and a pod's key is its "namespace/name".
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
 from functools import cache, cached_property
 from typing import Any, Final

@@ -11,8 +11,6 @@ taints one or two before it notices the others, and stops. A zone's state does n
 Many nodes are tainted in groups, up to a minute early or late, which is much faster to simulate.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 

@@ -19,8 +19,6 @@ answers, to find out whether the result depends on them. Ties are too many for t
 `TieOrder` decides all of them.
 """
 
-from __future__ import annotations
-
 import sys
 from collections import deque
 from collections.abc import Callable, Iterator

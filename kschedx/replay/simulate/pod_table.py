@@ -5,8 +5,6 @@ few. So all tables share the snapshot's pods, and each keeps only what was creat
 removed. A pod's key is its "namespace/name", and a `LivePod` is a pod with its simulated state.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from itertools import filterfalse
 

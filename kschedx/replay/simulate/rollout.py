@@ -12,8 +12,6 @@ A preemption that would also happen without the rollout is not blamed on it. An 
 pod whose fate is unknown is tried on each node where it could be in the way.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import cached_property, partial
 from itertools import pairwise

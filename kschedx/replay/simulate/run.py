@@ -6,8 +6,6 @@ actions while controllers, scheduler and kubelets react. Where Kubernetes leaves
 open, `Choices` decides, so one call simulates one possible order.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from functools import cached_property, partial
@@ -128,7 +126,8 @@ def snapshot_of(world: World, pods: Mapping[str, Pod]) -> Snapshot:
             removed[type(old)].append(key_of(old))
         if new is not None:
             changed[type(new)][key_of(new)] = new
-    objects = {**world.snapshot.objects, Pod: pods}
+    objects = dict(world.snapshot.objects)
+    objects[Pod] = pods
     for kind, items in world.initial.workloads_by_kind.items():
         is_changed = kind in changed or kind in removed
         objects[kind] = (

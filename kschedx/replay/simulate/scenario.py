@@ -5,8 +5,6 @@ runs it in one of the orders of events that Kubernetes allows, and returns the e
 `Simulated`. Code that searches for a failing order, or tests a fix, thus works with any scenario.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import cached_property
 from typing import Any, Protocol, Self

@@ -6,8 +6,6 @@ scheduler and the autoscaler the same questions about the same cluster. So it ta
 from the earlier simulation's list instead of computing them again.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Hashable, Sequence
 from typing import Any, Final
 

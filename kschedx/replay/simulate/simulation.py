@@ -12,12 +12,10 @@ helped. Then the controllers act. So when a pod stops, the scheduler sees the fr
 the replacement pod exists.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from fractions import Fraction
 from itertools import pairwise
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from kschedx.base.record import replace
 from kschedx.base.work import Units, charge_work
@@ -51,10 +49,7 @@ from kschedx.replay.simulate.events import (
 from kschedx.replay.simulate.live_pod import LivePod
 from kschedx.replay.simulate.orders import Race, TieOrder
 from kschedx.replay.simulate.world import World
-
-if TYPE_CHECKING:
-    from kschedx.replay.simulate.sessions import Sessions
-
+lazy from kschedx.replay.simulate.sessions import Sessions
 
 MAX_EVENTS: Final = 20_000
 """Maximum number of events before a simulation is considered endless."""
@@ -301,9 +296,6 @@ class Simulation:
         world = self.world
         for name in world.batch_schedulers:
             if name in world.cache.scheduler_names and name not in self._sessions:
-                # Imported here, because most clusters have no batch scheduler.
-                from kschedx.replay.simulate.sessions import Sessions
-
                 self._sessions[name] = Sessions(world, world.batch_schedulers[name])
         return self._sessions.values()
 

@@ -11,8 +11,6 @@ with the default flags.
 Differences: unless some node has the role etcd, each control-plane node is taken to run a member.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from kschedx.model.api.node import Node

@@ -6,8 +6,6 @@ of an operator is stored as a workload too. Its `direct_pod_owners` are the dire
 pods, such as the StatefulSets of a database cluster.
 """
 
-from __future__ import annotations
-
 import copy
 from collections import Counter
 from typing import Any

@@ -21,7 +21,11 @@ from kschedx.replay.simulate.world import World
 
 _SHUFFLED_ORDERS: Final = 10
 """One of three rivals is the first in none of this many orders in fewer than 2% of the cases."""
-_RIVAL_EVENTS: Final = {"created": "controller", "ready": "kubelet", "stopped": "kubelet"}
+_RIVAL_EVENTS: Final = frozendict() | {
+    "created": "controller",
+    "ready": "kubelet",
+    "stopped": "kubelet",
+}
 """The events whose order can decide who gets room. Those with the same value race each other.
 
 A pod that stops frees room, and one that gets Ready lets its controller create the next.

@@ -8,8 +8,6 @@ described in `world_state.py`. Among them, `watched` holds the workloads under t
 whose controllers need to sync, and `blocked` the controllers whose pods the API server refuses.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from functools import cache, partial
 from typing import Any, ClassVar, Final

@@ -6,8 +6,6 @@ everything that they share. The subclass `World` in `world.py` adds the operatio
 and workloads.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Hashable
 from functools import cached_property

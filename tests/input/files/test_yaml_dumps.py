@@ -139,12 +139,12 @@ def pods_file(folder: Path, last_priority: str) -> str:
 
 
 def test_a_long_dump_gives_the_same_snapshot_without_a_whole_parse(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, replace_in_kschedx
 ) -> None:
     path = pods_file(tmp_path, "010")
     expected = read_files([path])
     monkeypatch.setattr(decode, "_LONG_YAML_BYTES", 0)
-    monkeypatch.setattr(yaml_values, "documents", None)
+    replace_in_kschedx(yaml_values, "documents", None)
 
     read = read_files([path])
 

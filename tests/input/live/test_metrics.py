@@ -107,9 +107,9 @@ def test_nothing_is_asked_unless_nodes_lack_room(serve, target, more):
     assert queries == []
 
 
-def test_requests_and_their_pods_are_bounded(serve, monkeypatch):
+def test_requests_and_their_pods_are_bounded(serve, monkeypatch, replace_in_kschedx):
     monkeypatch.setattr(live_use, "MAX_REQUESTS", 2)
-    monkeypatch.setattr(live_use, "MAX_PODS", 3)
+    replace_in_kschedx(live_use, "MAX_PODS", 3)
     queries = serve()
 
     ask(*WHY)
@@ -230,8 +230,8 @@ def test_a_snapshot_has_the_use_of_each_container(serve, tmp_path, monkeypatch, 
     assert ("wiki" in file.read_text()) == ("--redact" not in options)
 
 
-def test_a_large_snapshot_has_the_use_near_pending_pods(serve, monkeypatch):
-    monkeypatch.setattr(live_use, "MAX_PODS", 7)
+def test_a_large_snapshot_has_the_use_near_pending_pods(serve, replace_in_kschedx):
+    replace_in_kschedx(live_use, "MAX_PODS", 7)
     queries = serve()
 
     assert ask("snapshot", "-").out.count('"kind":"PodMetrics"') == 5

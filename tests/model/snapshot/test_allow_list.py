@@ -42,7 +42,10 @@ def test_every_field_with_text_is_listed() -> None:
 
 
 def test_a_field_that_is_not_listed_cannot_be_saved(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.delitem(allow_list.FIELD_CATEGORIES, "Container.image")
+    others = {
+        key: it for key, it in allow_list.FIELD_CATEGORIES.items() if key != "Container.image"
+    }
+    monkeypatch.setattr(allow_list, "FIELD_CATEGORIES", others)
 
     with pytest.raises(KeyError):
         Rewriter({})(pod())

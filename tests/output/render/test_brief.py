@@ -42,7 +42,7 @@ OTHERS: Final = (
 
 @cache
 def report_of(question: tuple[str, ...]) -> Any:
-    with mock.patch("kschedx.output.render.json.render_json", return_value="") as render:
+    with mock.patch("kschedx.cli.printing.writing.render_json", return_value="") as render:
         ask(*question, "-o", "json")
     return render.call_args.args[0]
 

@@ -6,6 +6,7 @@ from pathlib import Path
 import pytest
 
 from kschedx.cli.main import run
+from kschedx.replay.schedulers import factory
 from kschedx.replay.schedulers.factory import ENGINES, Engine
 from tests.replay.engine.toy import ROW, SEATED, ToyScheduler
 from tests.replay.simulate.clusters import Raw, deployment, node, pod
@@ -15,8 +16,9 @@ OVER_TIME = CANNOT.format("play what happens over time")
 
 
 @pytest.fixture(autouse=True)
-def toy(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setitem(ENGINES, "toy", Engine(lambda *_: ToyScheduler(), frozenset({SEATED})))
+def toy(replace_in_kschedx) -> None:
+    engine = Engine(lambda *_: ToyScheduler(), frozenset({SEATED}))
+    replace_in_kschedx(factory, "ENGINES", ENGINES | {"toy": engine})
 
 
 @pytest.fixture

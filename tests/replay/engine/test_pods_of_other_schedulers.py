@@ -6,6 +6,7 @@ from pathlib import Path
 import pytest
 
 from kschedx.cli.main import run
+from kschedx.replay.schedulers import factory
 from kschedx.replay.schedulers.factory import ENGINES, Engine
 from tests.replay.engine.toy import SEATED, ToyScheduler
 from tests.replay.simulate.clusters import Raw, deployment, node, pod, stateful_set
@@ -48,8 +49,9 @@ def test_drain_reports_no_problem_for_pods_of_another_scheduler(
 
 
 @pytest.fixture
-def toy(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setitem(ENGINES, "toy", Engine(lambda *_: ToyScheduler(), frozenset({SEATED})))
+def toy(replace_in_kschedx) -> None:
+    engine = Engine(lambda *_: ToyScheduler(), frozenset({SEATED}))
+    replace_in_kschedx(factory, "ENGINES", ENGINES | {"toy": engine})
 
 
 @pytest.mark.usefixtures("toy")

@@ -2,6 +2,7 @@
 
 import pytest
 
+from kschedx.model.ecosystem import pod_replacement
 from kschedx.model.ecosystem.operators import OWNER_KINDS
 from kschedx.model.ecosystem.pod_replacement import REPLACEMENTS, PodReplacement, Role, StuckPod
 from kschedx.output.render.text.page import PIPE_WIDTH, Style
@@ -53,13 +54,14 @@ def test_every_operator_has_a_case():
     assert [key for key, row in REPLACEMENTS.items() if row not in tested] == []
 
 
-def test_new_operator_is_one_row_and_one_case(monkeypatch):
+def test_new_operator_is_one_row_and_one_case(replace_in_kschedx):
     row = PodReplacement(
         operator="the Ledger operator",
         roles=(Role("follower"), Role("leader", (("example.com/role", "leader"),))),
         stuck=StuckPod.UNSCHEDULABLE,
     )
-    monkeypatch.setitem(REPLACEMENTS, ("db.example.com", "Ledger"), row)
+    rows = REPLACEMENTS | {("db.example.com", "Ledger"): row}
+    replace_in_kschedx(pod_replacement, "REPLACEMENTS", rows)
     pods = operators.unlisted("x", "3", *NODES)
     pods[0]["metadata"]["labels"]["example.com/role"] = "leader"
     check(Case("ledger/x", pods, ["x-1", "x-2", "x-0"]))

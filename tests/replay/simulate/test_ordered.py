@@ -13,6 +13,7 @@ from kschedx.answers.rollouts.upgrade import simulate_upgrade
 from kschedx.answers.rollouts.upgrade_list import simulate_all
 from kschedx.base.record import replace
 from kschedx.model.cluster.workloads.revisions import with_restart
+from kschedx.model.ecosystem import pod_replacement
 from kschedx.model.ecosystem.pod_replacement import GUARDS_ANNOTATION, REPLACEMENTS, Guard
 from kschedx.replay.simulate.controllers.ordered import max_pods_to_add
 from kschedx.replay.simulate.named_pods import derive_operator_workloads
@@ -89,10 +90,11 @@ def continued(objects):
 
 
 @pytest.fixture
-def without_full_restart(monkeypatch):
+def without_full_restart(replace_in_kschedx):
     """Upstream's test calls the rolling step even where too few masters would make all pods go."""
     key = (ECK, "Elasticsearch")
-    monkeypatch.setitem(REPLACEMENTS, key, replace(REPLACEMENTS[key], quorum=0))
+    rows = REPLACEMENTS | {key: replace(REPLACEMENTS[key], quorum=0)}
+    replace_in_kschedx(pod_replacement, "REPLACEMENTS", rows)
 
 
 def masters(states):

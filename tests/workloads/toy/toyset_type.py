@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
-from kschedx.model.api.meta import LabelSelector, Struct
+from kschedx.model.api.meta import LabelSelector
 from kschedx.model.api.numbers import Int32
 from kschedx.model.api.pod import PodTemplate
+from kschedx.model.api.struct import Struct
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.api.workloads.workload import Scalable
 

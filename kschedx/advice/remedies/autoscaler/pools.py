@@ -37,6 +37,7 @@ from kschedx.replay.autoscalers.autoscaler import Autoscaler
 from kschedx.replay.autoscalers.reasons import Reason, Why
 from kschedx.replay.autoscalers.scale_up import ScaleUp
 from kschedx.replay.autoscalers.shortfalls import NodePoolShortfall
+lazy from kschedx.advice.remedies.autoscaler.node_groups import NodeGroupSearch
 
 
 class PoolFixes(NamedTuple):
@@ -82,8 +83,6 @@ def _node_group_fixes(evidence: Evidence, scale_up: ScaleUp) -> dict[str, PoolFi
         or scale_up.pod_ignored_reason
     ):
         return {}
-    from kschedx.advice.remedies.autoscaler.node_groups import NodeGroupSearch
-
     # The pods of one controller get the same edits. Searching for the first of them lets them all
     # share the simulations.
     pods = (view.pod for view in evidence.cluster.waiting.values())

@@ -139,4 +139,4 @@ def adapt_to_autoscaler(fix: Fix, scale_up: ScaleUpReport | None) -> Fix:
     return fix
 
 
-REMEDY: Final = Remedy(propose=_propose)
+REMEDY: Final[Remedy] = Remedy(propose=_propose)

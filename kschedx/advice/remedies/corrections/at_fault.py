@@ -8,7 +8,7 @@ the proof.
 
 from collections.abc import Iterator, Mapping
 from functools import cached_property
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
 from kschedx.advice.remedies.corrections.change_parts import ChangePart
 from kschedx.base.nested_values import Address, is_list_segment, leaves_in
@@ -22,9 +22,7 @@ from kschedx.model.cluster.startup.start_obstacles import StartObstacle
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.cluster.workloads.ownership import Owner
 from kschedx.model.snapshot.field_path import Where
-
-if TYPE_CHECKING:
-    from kschedx.changes.scenarios.rollout.analysis import RolloutAnalysis
+lazy from kschedx.changes.scenarios.rollout.analysis import RolloutAnalysis
 
 RETENTION_POLICY: Final = "persistentVolumeClaimRetentionPolicy"
 

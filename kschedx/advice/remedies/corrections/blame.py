@@ -13,7 +13,7 @@ of the field: the effect of a SIMULATED one is simulated, and an INERT one does 
 from bisect import bisect_left
 from collections.abc import Callable, Iterable, Sequence
 from functools import cached_property
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from kschedx.advice.remedies.corrections.at_fault import FaultLocation
 from kschedx.advice.remedies.corrections.change_parts import ChangePart
@@ -31,9 +31,7 @@ from kschedx.model.api.workloads.workload import RESTARTED_AT, Workload
 from kschedx.model.cluster.startup.existing_names import NamingField
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.apiserver.corrections import FieldCorrection
-
-if TYPE_CHECKING:
-    from kschedx.advice.remedies.corrections.object_patches import ObjectPatch
+lazy from kschedx.advice.remedies.corrections.object_patches import ObjectPatch
 
 PERMANENT_RISKS: Final = (
     RiskCode.REFUSED,

@@ -9,16 +9,13 @@ change has found.
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from typing import TYPE_CHECKING
 
 from kschedx.advice.fix import Fix
 from kschedx.base.record import Record
 from kschedx.changes.verdicts.blamed_part import BlamedPart
 from kschedx.changes.verdicts.risk import Issue
 from kschedx.model.snapshot.admission.requirements import CONFIG_KINDS
-
-if TYPE_CHECKING:
-    from kschedx.advice.remedies.corrections.change_parts import ChangePart
+lazy from kschedx.advice.remedies.corrections.change_parts import ChangePart
 
 
 class CorrectionResult(Record):

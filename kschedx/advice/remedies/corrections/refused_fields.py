@@ -25,6 +25,7 @@ from kschedx.model.cluster.wording.printed_commands import kubectl
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.replay.simulate.control_plane import ControlPlane
 from kschedx.rows.row import Label, Row
+lazy from kschedx.advice.remedies.corrections.workarounds import workarounds
 
 
 def refusals_with_fixes(
@@ -40,8 +41,6 @@ def workarounds_in(plan: ApplyPlan, control_plane: ControlPlane | None) -> Mappi
     """Return a simulated workaround for each refused workload; none without a control plane."""
     if control_plane is None or not any(target.refused_fields for target in plan.targets):
         return {}
-    from kschedx.advice.remedies.corrections.workarounds import workarounds
-
     return workarounds(plan, control_plane)
 
 

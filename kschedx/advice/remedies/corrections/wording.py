@@ -50,7 +50,7 @@ _MAX_CLAUSES: Final = 5
 _MAX_CAUSES: Final = 3
 """How many parts of a change a card blames. --details has the others."""
 _RETAINED_VOLUME_HARM: Final = "no new claim gets that data, until you bind the volume to one"
-_RESULT_BY_RISK: Final = {
+_RESULT_BY_RISK: Final = frozendict() | {
     RiskCode.REFUSED: "it is no longer refused",
     RiskCode.DATA_LOSS: "no data is deleted",
     RiskCode.NO_ENDPOINTS: "{name} keeps its endpoints",

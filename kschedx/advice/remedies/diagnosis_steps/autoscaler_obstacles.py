@@ -6,8 +6,6 @@ autoscaler would do: its `forecast` comes from a replay, and its `event`, if the
 autoscaler itself. `table.py` maps the diagnosis to the public function here.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Final
 
@@ -44,7 +42,7 @@ from kschedx.replay.autoscalers.reasons import Why
 from kschedx.replay.autoscalers.scale_up import Obstacle
 from kschedx.replay.simulate.effect import StopCode
 
-_LOOK_FOR: Final = {
+_LOOK_FOR: Final = frozendict() | {
     Obstacle.LIMIT: "which limit is reached",
     Obstacle.QUOTA: "the cloud's error",
     Obstacle.NO_MACHINE: "the cloud's error",
@@ -53,7 +51,7 @@ _LOOK_FOR: Final = {
 }
 """For each obstacle, what to look for in the output of the command that confirms it."""
 
-_KARPENTER_FAULTS: Final = {
+_KARPENTER_FAULTS: Final = frozendict() | {
     Why.ONCE_READY: "Repair the NodeClass of {group}, so that it is ready",
     Why.NEVER_JOINED: (
         "Check the image, user data, role and network in the NodeClass, and undo a recent change"

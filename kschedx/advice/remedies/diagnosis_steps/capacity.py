@@ -7,8 +7,6 @@ lack. `shortage.closest_node` is the node that comes closest to fitting the pod.
 `is_worth_waiting` for if a preemption or a new node will give it a place anyway.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from typing import Final
 

@@ -44,6 +44,8 @@ from kschedx.model.cluster.wording.printed_commands import (
 from kschedx.model.cluster.workloads.operators import operator_of_pod
 from kschedx.model.cluster.workloads.ownership import workload_kind
 from kschedx.rows.row import Label, Row
+lazy from kschedx.advice.commands.at_source import direct_to_source
+lazy from kschedx.advice.commands.step_rows import step_consequence_rows
 
 ASK_PROVIDER: Final = Row(Label.ASK, "the provider, on a managed cluster")
 
@@ -220,9 +222,6 @@ def with_command_of_edit(manual: ManualStep, edit: Edit, evidence: Evidence) -> 
     The step also gets notes on what the command recreates, and on where else to make the change so
     that no operator or deploy tool reverts it.
     """
-    from kschedx.advice.commands.at_source import direct_to_source
-    from kschedx.advice.commands.step_rows import step_consequence_rows
-
     scope = FixScope(evidence.cluster, evidence.pod.namespace, evidence.pod)
     at_source = direct_to_source(edit.linked_step(evidence.pod, evidence.cluster), scope)
     notes = *manual.notes, *step_consequence_rows([at_source], scope), *at_source.in_git_rows

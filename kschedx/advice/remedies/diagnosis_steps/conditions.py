@@ -5,10 +5,7 @@ function is the condition of one rule in `advice/rules.py`, and returns True if 
 dropped. An `Investigation` has the pod's diagnosis, and the evidence on which that rests.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
-from typing import TYPE_CHECKING
 
 from kschedx.advice.edits.added_nodes import AddNode
 from kschedx.advice.edits.edit import Edits, PodEdit
@@ -31,9 +28,8 @@ from kschedx.model.cluster.status.needs import NeedKind
 from kschedx.model.cluster.workloads.owners import owners_of
 from kschedx.model.cluster.workloads.revisions import template_changes
 from kschedx.model.ecosystem.service_pods import service_of
-
-if TYPE_CHECKING:  # a simulation that needs no diagnosis starts faster without it
-    from kschedx.diagnosis.investigation import Investigation
+lazy from kschedx.diagnosis.investigation import Investigation
+lazy from kschedx.diagnosis.kueue.owners import QueuedJobIndex
 
 
 def _for_waiting_pod(
@@ -170,8 +166,6 @@ def changes_kueue_selector(candidate: Fix, problem: Problem) -> bool:
         return False
     if not problem.cluster.snapshot.all(KUEUE_WORKLOAD.if_loaded):
         return False
-    from kschedx.diagnosis.kueue.owners import QueuedJobIndex
-
     return not keys.isdisjoint(QueuedJobIndex(problem.cluster.snapshot).flavor_labels(problem.pod))
 
 

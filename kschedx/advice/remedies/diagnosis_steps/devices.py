@@ -144,7 +144,7 @@ def devices_out_of_reach_steps(
         yield advise_waiting("Wait for the scheduler's next attempt")
 
 
-_ACTION_BY_CAUSE: Final = {
+_ACTION_BY_CAUSE: Final = frozendict() | {
     devices.DeviceClaimNotFound.code: "Create ResourceClaim {name} in namespace {namespace}, or "
     "correct its name in the pod",
     devices.DeviceClaimBeingDeleted.code: "Create ResourceClaim {name} again once it is gone",

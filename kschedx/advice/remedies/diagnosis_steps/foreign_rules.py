@@ -10,8 +10,6 @@ custom resource lacks. `..._may_be_newer` says that the object may have changed 
 made.
 """
 
-from __future__ import annotations
-
 from kschedx.advice.edits.creation import ClearNamespaceSelector
 from kschedx.advice.edits.deletions import RecreatePods
 from kschedx.advice.edits.edit import Edits

@@ -6,8 +6,6 @@ steps, which cannot be simulated. The `Evidence` is all that is known about the 
 `Shortage` says which resources the nodes lack.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from functools import partial
 

@@ -29,4 +29,4 @@ def _propose_last_steps(search: RemedySearch) -> Iterator[Proposal]:
             yield Fix.of_manual_step(step)
 
 
-REMEDY: Final = Remedy(revise=_propose_last_steps)
+REMEDY: Final[Remedy] = Remedy(revise=_propose_last_steps)

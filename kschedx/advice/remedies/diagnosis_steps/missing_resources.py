@@ -5,8 +5,6 @@ function or class belongs to one diagnosis, as listed in `table.py`. The `Eviden
 known about the pod and its cluster.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from functools import partial
 from typing import Final

@@ -61,8 +61,9 @@ from kschedx.model.cluster.wording.printed_commands import (
     log_command,
 )
 from kschedx.rows.row import Label, Row
+lazy from kschedx.advice.remedies.diagnosis_steps import daemon_nodes
 
-_DEADLOCK_ACTIONS: Final = {
+_DEADLOCK_ACTIONS: Final = frozendict() | {
     NeedKind.VOLUME: "Give {} a volume that another provisioner makes, or an emptyDir",
     NeedKind.WEBHOOK: "Let the webhook skip the namespace of {}, with a namespaceSelector",
 }
@@ -70,7 +71,7 @@ _DEADLOCK_ACTIONS: Final = {
 
 For example, a webhook's own pod cannot be created while that webhook is down.
 """
-_DEADLOCK_CHECKS: Final = {
+_DEADLOCK_CHECKS: Final = frozendict() | {
     NeedKind.VOLUME: checks.storage_drivers("a class of another provisioner"),
     NeedKind.WEBHOOK: checks.get(
         "mutatingwebhookconfigurations,validatingwebhookconfigurations",
@@ -81,7 +82,7 @@ _RESTART_KUBELET: Final = CommandLine.of(
     "ssh", "ITS_ADDRESS", "sudo", "systemctl", "restart", "kubelet"
 )
 _NAMESPACE_NAME_LABEL: Final = "kubernetes.io/metadata.name"
-_REPAIR_ACTIONS: Final = {
+_REPAIR_ACTIONS: Final = frozendict() | {
     FaultKind.OUT_OF_MEMORY: "Give {} a higher memory limit, as it was OOMKilled",
     FaultKind.LOST_SANDBOX: (
         "Check the container runtime of {1}, as {0} gets no sandbox there either"
@@ -374,8 +375,6 @@ def _provide_pod_step(actor: Actor, program: Program, facts: LeadFacts) -> Manua
                 edits=(edit,),
                 remedy=RemedyKind.CORRECT_VALUE,
             )
-        from kschedx.advice.remedies.diagnosis_steps import daemon_nodes  # few answers need it
-
         _, action = exclusion
         return daemon_nodes.step_to_run_agent_on_node(action, workload, node)
 

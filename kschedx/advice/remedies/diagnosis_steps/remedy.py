@@ -62,4 +62,4 @@ def can_reach_cause(step: ManualStep, search: RemedySearch) -> bool:
     return foreign is None or not foreign.makes_template_advice_useless
 
 
-REMEDY: Final = Remedy(propose=_propose)
+REMEDY: Final[Remedy] = Remedy(propose=_propose)

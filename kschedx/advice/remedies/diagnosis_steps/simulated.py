@@ -114,4 +114,4 @@ def _simulate_remaining_steps(search: RemedySearch) -> Iterator[Proposal]:
             yield simulated
 
 
-REMEDY: Final = Remedy(revise=_simulate_remaining_steps)
+REMEDY: Final[Remedy] = Remedy(revise=_simulate_remaining_steps)

@@ -29,6 +29,10 @@ from kschedx.model.cluster.workloads.operators import find_object
 from kschedx.model.cluster.workloads.ownership import template_owner, workload_kind
 from kschedx.model.snapshot import unknown_fields as unknown
 from kschedx.model.snapshot.snapshot import Snapshot
+lazy from kschedx.advice.remedies.diagnosis_steps.scheduler.usual_steps import (
+    save_objects_step,
+    usual_steps,
+)
 
 _LISTED_RESOURCES: Final = (CPU, MEMORY)
 """The resources whose requests `kubectl describe node` lists for each of the node's pods."""
@@ -150,11 +154,6 @@ def steps_for_incomplete_input(fixes: Sequence[Fix], evidence: Evidence) -> Iter
     if not all(certainties) or (
         evidence.situation in LACKS_A_NODE and describe_missing_fields(pod, snapshot)
     ):
-        from kschedx.advice.remedies.diagnosis_steps.scheduler.usual_steps import (
-            save_objects_step,
-            usual_steps,
-        )
-
         if not any(certainties):
             yield from usual_steps(evidence)
         yield save_objects_step(snapshot, needed_resources(pod, snapshot))

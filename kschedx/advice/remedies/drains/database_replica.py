@@ -5,8 +5,6 @@ to switch over to. To test whether a replica would help, the drain is simulated 
 and the claims that the operator would create for it.
 """
 
-from __future__ import annotations
-
 from kschedx.base.record import replace
 from kschedx.changes.scenarios.drain.maintenance import (
     SimulatedMaintenance,

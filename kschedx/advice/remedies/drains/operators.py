@@ -32,6 +32,7 @@ from kschedx.model.ecosystem.owner_kind import REPLICAS
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.simulate.live_pod import LivePod
 from kschedx.rows.row import Label, Row
+lazy from kschedx.advice.commands.resource_patch import ResourceFields
 
 
 def budget_check(key: str) -> Check:
@@ -46,8 +47,6 @@ def owner_without_replica_field(pod: Pod, snapshot: Snapshot) -> str:
     operated = operator_of_pod(pod, snapshot)
     if operated is None:
         return ""
-    from kschedx.advice.commands.resource_patch import ResourceFields  # rarely needed
-
     field_names, _ = ResourceFields.of(operated, pod, snapshot).describe([REPLICAS], {}, {})
     return "" if field_names else str(operated)
 

@@ -318,7 +318,7 @@ class _FixBuilder(Record):
         return None
 
 
-REMEDY: Final = Remedy(
+REMEDY: Final[Remedy] = Remedy(
     propose_by_risk=dict.fromkeys(
         (RiskCode.REFUSED, RiskCode.STUCK, RiskCode.DEADLINE), propose_for_stuck_drain
     )

@@ -12,6 +12,7 @@ from kschedx.advice.remedies.node_search.remedy import can_search_edits
 from kschedx.advice.remedies.remedy import Remedy
 from kschedx.advice.trials.remedy_search import Proposal, RemedySearch
 from kschedx.model.api.metrics import PodMetrics
+lazy from kschedx.advice.remedies.lower_idle_request.search import UnusedRoom
 
 
 def _revise(search: RemedySearch) -> Iterator[Proposal]:
@@ -21,9 +22,6 @@ def _revise(search: RemedySearch) -> Iterator[Proposal]:
         return
     if not (evidence.shortage and evidence.snapshot.all(PodMetrics) and can_search_edits(search)):
         return
-
-    # Few snapshots have metrics, so the search is imported only when it is needed.
-    from kschedx.advice.remedies.lower_idle_request.search import UnusedRoom
 
     # A fix's `codes` are the kinds of its edits. Without a proviso, such as "if that is enough", a
     # complete fix is no guess, and needs no replacement.
@@ -41,4 +39,4 @@ def _revise(search: RemedySearch) -> Iterator[Proposal]:
         yield cut
 
 
-REMEDY: Final = Remedy(revise=_revise)
+REMEDY: Final[Remedy] = Remedy(revise=_revise)

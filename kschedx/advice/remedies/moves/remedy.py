@@ -6,10 +6,8 @@ that would leave pods Pending. A remedy is one kind of fix, and the card is the 
 shows only the best few fixes.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from kschedx.advice.edits.moves import MovePod
 from kschedx.advice.fix import Fix
@@ -24,9 +22,9 @@ from kschedx.advice.trials.remedy_search import Proposal, RemedySearch
 from kschedx.advice.trials.search import ProposedEdits
 from kschedx.model.cluster.views.pod_view import PodView
 from kschedx.replay.simulate.initial_state import SIMULATED_UID_PREFIX
-
-if TYPE_CHECKING:
-    from kschedx.advice.trials.goal import GoalSearch
+lazy from kschedx.advice.remedies.moves.plans import MoveSolver
+lazy from kschedx.advice.remedies.new_nodes.room_for_change import room_search_for
+lazy from kschedx.advice.trials.goal import GoalSearch
 
 
 def _propose(search: RemedySearch) -> Iterator[Proposal]:
@@ -46,8 +44,6 @@ def _propose(search: RemedySearch) -> Iterator[Proposal]:
     if not (search.wants_details or would_be_shown(RemedyKind.MOVE_POD, card_fixes)):
         return
 
-    from kschedx.advice.remedies.moves.plans import MoveSolver  # it is slow to import
-
     cluster = search.cluster_with_all_pods
     siblings = waiting_siblings(evidence.pod, cluster)
     solver = MoveSolver(evidence.attempt, siblings, cluster, search.scheduler, _is_real)
@@ -64,10 +60,6 @@ def propose_moves_before_change(goal: GoalSearch) -> Iterator[ProposedEdits]:
 
     The proposal has no edits if no such moves are found.
     """
-    from kschedx.advice.remedies.new_nodes.room_for_change import (
-        room_search_for,  # it is slow to import
-    )
-
     if would_be_shown(RemedyKind.MOVE_POD, goal.working_fixes) and (room := room_search_for(goal)):
         yield ProposedEdits(room.find_moves(at_any_price=False), has_final_amounts=True)
 
@@ -79,7 +71,7 @@ def has_chain_of_moves(candidate: Fix, _: Problem) -> bool:
     return any(move.new_node in source_nodes for move in moves)
 
 
-REMEDY: Final = Remedy(
+REMEDY: Final[Remedy] = Remedy(
     propose=_propose,
     propose_by_risk=dict.fromkeys(RISKS_OF_MISSING_PODS, propose_moves_before_change),
 )

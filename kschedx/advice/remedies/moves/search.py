@@ -6,8 +6,6 @@ depth-first, and allows one move, then two, and so on. When a freed node is unco
 get the first turn: the other Pending pods whose priority is at least as high.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from functools import cached_property
 from itertools import islice

@@ -71,6 +71,7 @@ from kschedx.model.snapshot.group_members import group_creator
 from kschedx.replay.autoscalers.reasons import Reason, Why
 from kschedx.replay.autoscalers.scale_up import Obstacle
 from kschedx.rows.row import Label, Row
+lazy from kschedx.advice.commands.new_pools import NewPool
 
 _RESULT_NODE_IS_ADDED: Final = "the autoscaler can add a node for the pod"
 
@@ -393,8 +394,6 @@ def with_new_pool(step: ManualStep, nodes: AddNode, evidence: Evidence) -> Manua
     If the pod's selector has to change for the new pool, the step also gets that diff. If no
     command is known, it gets a check of the present instance types.
     """
-    from kschedx.advice.commands.new_pools import NewPool
-
     pool = NewPool.of(nodes, FixScope(evidence.cluster, evidence.pod.namespace, evidence.pod))
     if pool is None:
         look_for = "the present instance type, to choose a larger one"

@@ -50,7 +50,7 @@ from kschedx.replay.engine.causes.neighbours import SkewTooLarge
 
 _MAX_SIZES: Final = 4
 """How many new nodes are taken from each list: the preferred, the largest, the other zones."""
-_LARGEST_MACHINE: Final = {CPU: 512_000, MEMORY: 24 << 40}
+_LARGEST_MACHINE: Final = frozendict() | {CPU: 512_000, MEMORY: 24 << 40}
 """The largest plausible machine, by resource. A request above that is taken to be a mistake."""
 _SERIAL_NUMBER: Final = lazy_compile(r"(?i)(uuid|serial(number)?)\W*(==| in )")
 """Matches a device selector that compares an attribute which no two devices share."""

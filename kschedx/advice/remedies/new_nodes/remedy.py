@@ -5,10 +5,8 @@ For a pod that waits now, the number of nodes follows from the pods that wait. A
 rollout creates its pods one after the other, so it is simulated again with more and more nodes.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from kschedx.advice.edits.added_nodes import AddNode
 from kschedx.advice.edits.deletions import RecreatePods
@@ -28,9 +26,9 @@ from kschedx.model.cluster.views.cluster_view import ClusterView
 from kschedx.model.cluster.workloads.ownership import workload_kind
 from kschedx.replay.engine.attempt import Attempt
 from kschedx.replay.engine.causes.room import ClaimInUse, HostPortTaken
-
-if TYPE_CHECKING:
-    from kschedx.advice.trials.goal import GoalSearch
+lazy from kschedx.advice.remedies.new_nodes.room_for_change import room_search_for
+lazy from kschedx.advice.remedies.new_nodes.room_for_rollout import nodes_for_whole_rollout
+lazy from kschedx.advice.trials.goal import GoalSearch
 
 
 def _propose_nodes(attempt: Attempt, cluster: ClusterView) -> Iterator[Edits]:
@@ -53,10 +51,6 @@ def _extend_to_whole_rollout(search: RemedySearch) -> Iterator[Proposal]:
     node_fixes = [fix for fix in search.fixes if set(fix.codes) == {AddNode.code}]
     if not node_fixes or not all(fix.is_partial for fix in node_fixes):
         return
-    from kschedx.advice.remedies.new_nodes.room_for_rollout import (
-        nodes_for_whole_rollout,  # it is slow to import
-    )
-
     yield from nodes_for_whole_rollout(node_fixes[0], search, outcomes)
 
 
@@ -66,10 +60,6 @@ def propose_nodes_before_change(goal: GoalSearch) -> Iterator[ProposedEdits]:
     The nodes are for all workloads that lose pods or, if that fails, only for the goal's workload.
     If a stuck rollout still has no fix after that, moves of other pods are tried at any price.
     """
-    from kschedx.advice.remedies.new_nodes.room_for_change import (
-        room_search_for,  # it is slow to import
-    )
-
     search = room_search_for(goal)
     if search is None:
         return
@@ -107,7 +97,7 @@ def buys_machine_for_surge(candidate: Fix, problem: Problem, others: Sequence[Fi
     )
 
 
-REMEDY: Final = Remedy(
+REMEDY: Final[Remedy] = Remedy(
     propose=_propose_larger_machine,
     revise=_extend_to_whole_rollout,
     for_unschedulable_pod=_propose_nodes,

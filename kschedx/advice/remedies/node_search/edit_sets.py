@@ -6,8 +6,6 @@ set is "tolerate the taint, and lower the cpu request". The sets are untested: t
 verify them in a simulation.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Set
 from functools import cache
 from itertools import product

@@ -5,10 +5,8 @@ An edit is one change to the pod or the cluster, such as a new toleration. The p
 diagnosis's edits are tested, on the pod's replacement.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from kschedx.advice.edits.corrections import CorrectValue
 from kschedx.advice.edits.edit import Edits, apply_all
@@ -26,9 +24,7 @@ from kschedx.model.cluster.mutations.new_pod import replacement_of
 from kschedx.replay.autoscalers.scale_up import Obstacle
 from kschedx.replay.engine.scheduler import Ability
 from kschedx.replay.simulate.effect import StopCode
-
-if TYPE_CHECKING:  # a simulation that needs no diagnosis starts faster without it
-    from kschedx.diagnosis.investigation import Investigation
+lazy from kschedx.diagnosis.investigation import Investigation
 
 _CANNOT_GROW: Final = (Obstacle.FAULT, Obstacle.NO_MACHINE, Obstacle.QUOTA)
 """The obstacles of an autoscaler that a higher limit on its pools would not remove."""
@@ -142,4 +138,4 @@ def _test_for_placed_pod(edits: Edits, search: RemedySearch) -> Fix:
     return fix.marked_uncertain() if stays_unready else tested
 
 
-REMEDY: Final = Remedy(propose=_propose)
+REMEDY: Final[Remedy] = Remedy(propose=_propose)

@@ -13,7 +13,7 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import nullcontext
 from functools import cached_property
 from itertools import chain, islice, product
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from kschedx.advice.edits.added_nodes import AddNode
 from kschedx.advice.edits.claims import MovePodsWithoutClaims, ProvideClaim
@@ -63,9 +63,7 @@ from kschedx.replay.simulate.chance import MAX_NODES_FOR_SAMPLING
 from kschedx.replay.simulate.experiment import WantedOutcome
 from kschedx.replay.simulate.placing import count_placed, quick_attempt
 from kschedx.rows.row import Label, Row
-
-if TYPE_CHECKING:
-    from kschedx.diagnosis.investigation import Investigation
+lazy from kschedx.diagnosis.investigation import Investigation
 
 _MAX_COMPLETIONS: Final = 6
 """Maximum number of further changes to try if a correction is not enough."""

@@ -45,7 +45,7 @@ from kschedx.replay.kueue.results import QueueObstacle, Slot
 from kschedx.replay.simulate.outcome import AdmissionStage, Outcome
 from kschedx.rows.row import Label, Row
 
-_STEP_CODES: Final = {
+_STEP_CODES: Final = frozendict() | {
     "nominalQuota": "raise-nominal-quota",
     "borrowingLimit": "raise-borrowing-limit",
     "lendingLimit": "raise-lending-limit",

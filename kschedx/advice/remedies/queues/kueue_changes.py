@@ -36,7 +36,7 @@ from kschedx.model.snapshot.kinds import BY_TYPE
 from kschedx.replay.kueue.results import QueueObstacle
 from kschedx.rows.row import Label, Row
 
-_REMEDY_KINDS: Final = {
+_REMEDY_KINDS: Final = frozendict() | {
     "repair-active": RemedyKind.REPAIR_COMPONENT,
     "repair-stop-policy": RemedyKind.REPAIR_COMPONENT,
     "repair-flavors": RemedyKind.CORRECT_VALUE,

@@ -57,7 +57,7 @@ from kschedx.replay.kueue.results import (
 from kschedx.rows.row import Label, Row
 
 ADMINISTRATOR: Final = "the queue's administrator"
-_NEW_SPECS: Final = {
+_NEW_SPECS: Final = frozendict() | {
     "ResourceFlavor": new_flavor_spec,
     "AdmissionCheck": new_check_spec,
     "ClusterQueue": new_queue_spec,

@@ -13,8 +13,6 @@ command replaces, or None for an install.
 Upstream: Helm pkg/action install.go, upgrade.go, rollback.go and uninstall.go (v4.2.0).
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Generator, Iterator
 from functools import cached_property
 from typing import Any, Final

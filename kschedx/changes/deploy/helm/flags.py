@@ -33,7 +33,7 @@ _RENDER_FLAGS: Final = (
 )
 _UPDATE_FLAGS: Final = "server-side= cleanup-on-fail history-max="
 _REUSE_FLAGS: Final = "reuse-values reset-values reset-then-reuse-values"
-_FLAGS_BY_VERB: Final = {
+_FLAGS_BY_VERB: Final = frozendict() | {
     "install": f"{_RENDER_FLAGS} server-side replace",
     "upgrade": f"{_RENDER_FLAGS} {_UPDATE_FLAGS} {_REUSE_FLAGS} install,i",
     "rollback": f"{_APPLY_FLAGS} {_UPDATE_FLAGS}",
@@ -46,7 +46,7 @@ _VERBS_WITHOUT_EFFECT: Final = (
     "env get hist history inspect lint list ls repo search show status template version"
 )
 """The verbs that change nothing in the cluster."""
-_ARGUMENTS: Final = {
+_ARGUMENTS: Final = frozendict() | {
     "install": (range(2, 3), "a release and a chart"),
     "upgrade": (range(2, 3), "a release and a chart"),
     "rollback": (range(1, 3), "a release, and at most a revision"),

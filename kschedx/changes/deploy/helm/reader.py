@@ -5,8 +5,6 @@ becomes a command without effect. A `Workstation` is the user's machine, with it
 program and its access to the cluster.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from functools import cache
@@ -26,7 +24,10 @@ from kschedx.input.repository.workstation import Workstation
 
 _DEFAULT_TIMEOUT: Final = "5m"
 _DEFAULT_HISTORY_LIMIT: Final = 10
-_FLAG_OF_VARIABLE: Final = {"HELM_NAMESPACE": "namespace", "HELM_KUBECONTEXT": "kube-context"}
+_FLAG_OF_VARIABLE: Final = frozendict() | {
+    "HELM_NAMESPACE": "namespace",
+    "HELM_KUBECONTEXT": "kube-context",
+}
 """The environment variables that Helm reads, each with the flag that overrides it."""
 
 

@@ -10,8 +10,6 @@ In all functions here, `base` is the revision that the command replaces, or None
 Upstream: Helm pkg/cli/values/options.go (v4.2.0).
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from functools import cache, cached_property, partial, reduce
 from typing import Any, Final

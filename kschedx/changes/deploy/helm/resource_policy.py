@@ -1,7 +1,5 @@
 """Tells whether the annotation helm.sh/resource-policy keeps Helm from deleting an object."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from kschedx.changes.deploy.commands import (

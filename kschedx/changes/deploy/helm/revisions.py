@@ -5,8 +5,6 @@ cluster with `helm status`. A `RenderedRevision` is made by a command of the sim
 plain `ReleaseRevision` stands for a release of which a snapshot shows only that it exists.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from functools import cached_property
 from typing import Any, Final

@@ -24,7 +24,11 @@ from kschedx.replay.apiserver.objects.named import RequestedObject
 from kschedx.replay.apiserver.objects.version import NO_VERSION, Version
 from kschedx.replay.apiserver.write import Stored, Write
 
-_KINDS_OF_RECORDS: Final = {"": "Secret", "secret": "Secret", "configmap": "ConfigMap"}
+_KINDS_OF_RECORDS: Final = frozendict() | {
+    "": "Secret",
+    "secret": "Secret",
+    "configmap": "ConfigMap",
+}
 _MAX_RECORD_BYTES: Final = (1 << 20) * 9 // 10
 """A Secret holds 1 MiB. A tenth is left for what the estimate lacks, such as the user's values."""
 

@@ -20,14 +20,16 @@ from kschedx.input.repository.helm import HelmBuild
 from kschedx.input.repository.tree import File
 
 _PRINTED_KIND: Final = "PrintedValues"
-_PRINTING_TEMPLATE: Final = {
+_PRINTING_TEMPLATE: Final = frozendict() | {
     "templates/kschedx-values.yaml": File(
         b"{apiVersion: v1, kind: %s, metadata: {name: values}, values: {{ toJson .Values }} }"
         % _PRINTED_KIND.encode()
     )
 }
 """A chart file that renders one object of a made-up kind, which has all values."""
-_EMPTY_CHART: Final = {"Chart.yaml": File(b"{apiVersion: v2, name: values, version: 1.0.0}")}
+_EMPTY_CHART: Final = frozendict() | {
+    "Chart.yaml": File(b"{apiVersion: v2, name: values, version: 1.0.0}")
+}
 
 
 class ValueSources(Record):

@@ -36,7 +36,7 @@ Derive = Callable[[Object, ScriptServer], Value]
 
 It raises RefusedError if kubectl would fail, and UndecidedError if the input lacks what it needs.
 """
-_SELECTOR_PATH_BY_KIND: Final = {
+_SELECTOR_PATH_BY_KIND: Final = frozendict() | {
     "Deployment": "spec.selector.matchLabels",
     "Pod": "metadata.labels",
     "ReplicaSet": "spec.selector.matchLabels",
@@ -44,7 +44,10 @@ _SELECTOR_PATH_BY_KIND: Final = {
     "Service": "spec.selector",
 }
 """The kinds that can be exposed, each with the path of the labels that select its pods."""
-_SERVICE_FIELD_BY_FLAG: Final = {"cluster-ip": "clusterIP", "session-affinity": "sessionAffinity"}
+_SERVICE_FIELD_BY_FLAG: Final = frozendict() | {
+    "cluster-ip": "clusterIP",
+    "session-affinity": "sessionAffinity",
+}
 """The flags of `kubectl expose` that are copied into a field of the Service's spec."""
 
 

@@ -25,7 +25,7 @@ _FILES: Final = "filename,f= recursive,R kustomize,k="
 _SELECTING: Final = f"{_FILES} selector,l= all"
 _SELECTING_MANY: Final = f"{_SELECTING} all-namespaces,A field-selector="
 _CREATING: Final = f"{_WRITING} save-config validate"
-_STRICT_VERBS: Final = {
+_STRICT_VERBS: Final = frozendict() | {
     "apply": f"{_WRITING} {_FILES} validate server-side force-conflicts selector,l= all prune "
     "prune-allowlist=",
     "apply set-last-applied": "dry-run output,o= filename,f=",
@@ -78,7 +78,7 @@ READING_VERBS: Final = (
     "config view",
 )
 _READING: Final = "output,o= selector,l= field-selector= all-namespaces,A"
-_LENIENT_VERBS: Final = {
+_LENIENT_VERBS: Final = frozendict() | {
     **dict.fromkeys(READING_VERBS, _READING),
     "diff": f"{_FILES} server-side force-conflicts",
     "get": f"{_READING} watch,w watch-only",
@@ -91,7 +91,7 @@ _LENIENT_VERBS: Final = {
     },
 }
 """The verbs that accept any flag, each with those of its flags that kschedx looks at."""
-_SYNONYMS: Final = {
+_SYNONYMS: Final = frozendict() | {
     "create cj": "create cronjob",
     "create cm": "create configmap",
     "create deploy": "create deployment",
@@ -117,7 +117,7 @@ _OWN_FLAGS: Final = (
     "--without",
 )
 """Options of `kschedx try` that people append to the command, where they count as kubectl's."""
-_HINTS: Final = {
+_HINTS: Final = frozendict() | {
     "--applyset": "kschedx check NEW --base OLD also tests what is removed",
     **dict.fromkeys(
         ("--as", "--cluster", "--kuberc", "--server", "--token", "--user", *_OWN_FLAGS),
@@ -125,7 +125,14 @@ _HINTS: Final = {
     ),
 }
 """The advice for some flags that kschedx does not read."""
-_BOOLEANS: Final = {"true": True, "t": True, "1": True, "false": False, "f": False, "0": False}
+_BOOLEANS: Final = frozendict() | {
+    "true": True,
+    "t": True,
+    "1": True,
+    "false": False,
+    "f": False,
+    "0": False,
+}
 _HARMLESS_WORD: Final = lazy_compile(r"[a-z][a-z-]{0,29}")
 _INTEGER: Final = lazy_compile(r"[-+]?[0-9]{1,10}")
 

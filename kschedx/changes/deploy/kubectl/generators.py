@@ -27,11 +27,14 @@ from kschedx.replay.apiserver.objects.named import OtherKind, RequestedObject
 _NUMBER: Final = lazy_compile(r"-?[0-9]{1,10}")
 
 
-_SERVICE_TYPES: Final = {
+_SERVICE_TYPES: Final = frozendict() | {
     name.lower(): name for name in ("ClusterIP", "ExternalName", "LoadBalancer", "NodePort")
 }
 """Each type of Service, by the word for it in `kubectl create service`."""
-_KEYS_OF_SECRETS: Final = {"tls": ("tls.crt", "tls.key"), "docker-registry": (".dockerconfigjson",)}
+_KEYS_OF_SECRETS: Final = frozendict() | {
+    "tls": ("tls.crt", "tls.key"),
+    "docker-registry": (".dockerconfigjson",),
+}
 """The keys that kubectl gives a Secret, by the type in `kubectl create secret TYPE`."""
 
 
@@ -287,7 +290,7 @@ def _quota(call: KubectlCall, name: str) -> Value:
     return {"spec": {"hard": amounts_in(call, "hard"), "scopes": scopes}}
 
 
-_FIELD_BUILDERS: Final[Mapping[str, Callable[[KubectlCall, str], Value]]] = {
+_FIELD_BUILDERS: Final[Mapping[str, Callable[[KubectlCall, str], Value]]] = frozendict() | {
     "cronjob": _cron_job,
     "deployment": _deployment,
     "job": _job,

@@ -22,12 +22,15 @@ from kschedx.replay.apiserver.errors import Objection, RefusedError
 
 _MAX_LENGTH: Final = 500
 _LABEL_PREFIX: Final = "metadata.labels."
-_SUPPORTED_FIELDS: Final[dict[str, tuple[type[Object], Callable[..., object]]]] = {
-    "metadata.name": (Object, lambda item: item.name),
-    "metadata.namespace": (Object, lambda item: item.namespace),
-    "spec.nodeName": (Pod, lambda pod: pod.spec.node_name or ""),
-    "spec.replicas": (Scalable, lambda workload: workload.replicas),
-}
+_SUPPORTED_FIELDS: Final[frozendict[str, tuple[type[Object], Callable[..., object]]]] = (
+    frozendict()
+    | {
+        "metadata.name": (Object, lambda item: item.name),
+        "metadata.namespace": (Object, lambda item: item.namespace),
+        "spec.nodeName": (Pod, lambda pod: pod.spec.node_name or ""),
+        "spec.replicas": (Scalable, lambda workload: workload.replicas),
+    }
+)
 """For each supported path, the type of the objects that have it, and a function that reads it."""
 _LABEL_PATH: Final = lazy_compile(r"metadata\.labels\.(?:[\w/-]|\\\.)+")
 """Matches the path of a label. A dot within the label's key is escaped with a backslash."""

@@ -55,7 +55,7 @@ ReadFile = Callable[[str, bool], Iterable[ManifestFile]]
 """A function that returns the files at a path. Its second argument says to include subfolders."""
 
 _STDIN_PATHS: Final = ("-", "/dev/stdin")
-_EDITS: Final[Mapping[str, Callable[[KubectlCall], edits.ParsedEdit]]] = {
+_EDITS: Final[Mapping[str, Callable[[KubectlCall], edits.ParsedEdit]]] = frozendict() | {
     "annotate": edits.label_or_annotate,
     "cordon": edits.cordon,
     "label": edits.label_or_annotate,
@@ -72,9 +72,12 @@ _EDITS: Final[Mapping[str, Callable[[KubectlCall], edits.ParsedEdit]]] = {
     "uncordon": edits.cordon,
 }
 """For each verb that edits objects, the function that parses it. `patch` is handled separately."""
-_DERIVING_VERBS: Final = {"autoscale": derived.parse_autoscale, "expose": derived.parse_expose}
+_DERIVING_VERBS: Final = frozendict() | {
+    "autoscale": derived.parse_autoscale,
+    "expose": derived.parse_expose,
+}
 """For each verb that builds a new object from an existing one, the function that parses it."""
-_CONDITIONS: Final = {
+_CONDITIONS: Final = frozendict() | {
     "delete": "delete",
     "condition=ready": "ready",
     "condition=available": "available",

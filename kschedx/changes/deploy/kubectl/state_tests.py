@@ -36,7 +36,7 @@ def _is_scheduled(item: Object) -> str:
     return str(bool(item.spec.node_name)).lower() if isinstance(item, Pod) else ""
 
 
-_STATES: Final[Mapping[str, _ReadState]] = {
+_STATES: Final[Mapping[str, _ReadState]] = frozendict() | {
     "jsonpath={.metadata.uid}": lambda item: item.metadata.uid,
     "jsonpath={.status.phase}": _phase,
     "condition=PodScheduled": _is_scheduled,

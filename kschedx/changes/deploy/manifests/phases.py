@@ -6,11 +6,9 @@ same is true of each stage of a run, such as an Argo Workflow. Such a part is ca
 earlier run of a hook is deleted first, unless its delete policy keeps it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from itertools import groupby
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from kschedx.base.record import replace
 from kschedx.changes.deploy.manifests.plan import ApplyPlan, delete_objects
@@ -29,9 +27,7 @@ from kschedx.model.ecosystem.custom_resources import ResourcePurpose, purpose_of
 from kschedx.model.ecosystem.deploy_tools import UNKNOWN_TOOL
 from kschedx.model.snapshot.admission.requirements import CONFIG_KINDS
 from kschedx.model.snapshot.snapshot import Snapshot, key_of
-
-if TYPE_CHECKING:
-    from kschedx.changes.deploy.operated.resource_change import ResourceChange
+lazy from kschedx.changes.deploy.operated.resource_change import ResourceChange
 
 _NO_HOOKS: Final = HookRules(replace(UNKNOWN_TOOL, hooks=()))
 """Rules under which no object is a hook, so that a phase applies its hooks like other objects."""

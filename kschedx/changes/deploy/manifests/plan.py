@@ -10,7 +10,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterator, Sequence
 from functools import cached_property
-from typing import TYPE_CHECKING, Final, Self
+from typing import Final, Self
 
 from kschedx.base.record import Record, field, replace
 from kschedx.base.words import inflect, join_names
@@ -52,9 +52,7 @@ from kschedx.replay.apiserver.corrections import FieldCorrection, apply_field_co
 from kschedx.replay.apiserver.objects.version import Version
 from kschedx.replay.apiserver.write import Deleted, Refused, Write
 from kschedx.replay.simulate.controllers.statefulset_claims import claims_deleted_with
-
-if TYPE_CHECKING:
-    from kschedx.changes.deploy.operated.resource_change import ResourceChange
+lazy from kschedx.changes.deploy.operated.resource_change import ResourceChange, coverage_notes
 
 MUST_BE_RENDERED: Final = "the manifests must be rendered first"
 """The reason for the user why a chart or a kustomization is not checked."""
@@ -304,8 +302,6 @@ class ApplyPlan(Record, dict=True):
         )
         if not self.resource_changes:
             return notes
-        from kschedx.changes.deploy.operated.resource_change import coverage_notes
-
         return (*notes, *coverage_notes(self.resource_changes, failing))
 
     @cached_property

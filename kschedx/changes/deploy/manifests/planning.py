@@ -10,10 +10,8 @@ A tool that `remembers_releases`, such as Helm, records what it has applied. `ch
 `removes_if_owner_unknown` is the `assume_removal` of `plan_apply`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from kschedx.base.record import replace
 from kschedx.changes.deploy.helm.release_objects import UNSEEN_KINDS_NOTE, objects_of_release
@@ -53,9 +51,8 @@ from kschedx.replay.apiserver.objects.version import Knowledge, Version
 from kschedx.replay.apiserver.server import PROTECTED_NAMESPACES
 from kschedx.replay.apiserver.write import Deleted, Write
 from kschedx.replay.simulate.controllers.statefulset_claims import claims_deleted_with
-
-if TYPE_CHECKING:
-    from kschedx.changes.deploy.operated.resource_change import ResourceChange
+lazy from kschedx.changes.deploy.operated.changes import resource_changes
+lazy from kschedx.changes.deploy.operated.resource_change import ResourceChange
 
 _KINDS_NEVER_PRUNED: Final = (Node, PersistentVolume)
 """The kinds whose deletion is not simulated."""
@@ -175,8 +172,6 @@ def _with_targets(plan: ApplyPlan, sync: Sync) -> ApplyPlan:
     """Return `plan` with `sync`, and with the targets and custom resources that `sync` writes."""
     resources: tuple[ResourceChange, ...] = ()
     if any(plan.manifests.applied_objects.all(kind.type) for kind in OPERATOR_KINDS):
-        from kschedx.changes.deploy.operated.changes import resource_changes
-
         resources = resource_changes(sync)
     operator_targets = filter(None, (resource.target for resource in resources))
     return replace(

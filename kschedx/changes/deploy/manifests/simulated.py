@@ -10,8 +10,6 @@ them. Instead, each rollout is proved harmless, or else simulated on its own fro
 Quota usage is calculated from the existing pods.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from functools import cached_property
@@ -79,6 +77,7 @@ from kschedx.replay.simulate.run import Result, run
 from kschedx.replay.simulate.scenario import Scenario
 from kschedx.replay.simulate.simulation import Simulation
 from kschedx.replay.simulate.world import World
+lazy from kschedx.changes.deploy.link_ends import changes_by_writes, with_link_ends
 
 _CREATED_IN_SIMULATION = frozenset({*KINDS_WITH_PODS, PersistentVolumeClaim})
 """The kinds of objects that the simulation creates itself, so that controllers react."""
@@ -419,8 +418,6 @@ def apply_non_workloads(plan: ApplyPlan, server: Release) -> Snapshot:
             written = (_object_after_write(item, plan, server) for item in items.values())
             snapshot = snapshot.with_objects(written)
     if any(write.name.kind in kinds.LINK_END_BY_NAME for write in plan.writes):
-        from kschedx.changes.deploy.link_ends import changes_by_writes, with_link_ends
-
         snapshot = with_link_ends(snapshot, dict(changes_by_writes(plan.writes)))
     accounts = (
         account

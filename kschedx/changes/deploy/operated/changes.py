@@ -9,8 +9,6 @@ the resource that others belong to, as KafkaNodePools belong to a Kafka; most re
 own whole. What cannot be derived is explained to the user in `ResourceChange.gap`.
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from collections.abc import Iterator, Sequence

@@ -5,8 +5,6 @@ first". A `PodSet` is the equal pods that one part of a resource asks for, such 
 Elasticsearch. `sets` are the pod sets after the change, and `old_sets` are those before it.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping, Sequence
 

@@ -7,8 +7,6 @@ the equal pods that one part of a resource asks for, and a "setting" is a path i
 such as "affinity.nodeAffinity".
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from typing import Any, Final

@@ -13,7 +13,7 @@ from kschedx.changes.deploy.errors import ShellError
 
 _FIRST_TIME: Final = datetime(2100, 1, 1, tzinfo=UTC)
 _ISO_FORMAT: Final = "+%FT%T+00:00"
-_FORMATS: Final = {
+_FORMATS: Final = frozendict() | {
     "": "+%a %b %e %T %Z %Y",
     "-I": "+%F",
     "-Is": _ISO_FORMAT,

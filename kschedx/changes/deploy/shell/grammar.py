@@ -50,13 +50,13 @@ _KEYWORDS_AFTER_NAME: Final = (
     ("function", _WORD, "{"),
 )
 """The three-symbol sequences whose last symbol is a keyword, although it follows a word."""
-_LINE_BREAKS: Final = {**dict.fromkeys((_WORD, *_CLOSING_KEYWORDS), ";"), ")": "\n"}
+_LINE_BREAKS: Final = frozendict() | {**dict.fromkeys((_WORD, *_CLOSING_KEYWORDS), ";"), ")": "\n"}
 """What a line break becomes in the outline, by the symbol before it. Elsewhere it is dropped.
 
 The grammar overlooks some line breaks, but never a semicolon.
 """
 _ONE_BY_ONE: Final = "write the commands one after the other"
-_UNSUPPORTED_NODES: Final = {
+_UNSUPPORTED_NODES: Final = frozendict() | {
     "if_statement": ("if", BRANCH_INSTEAD),
     "case_statement": ("case", BRANCH_INSTEAD),
     "negated_command": ("!", BRANCH_INSTEAD),

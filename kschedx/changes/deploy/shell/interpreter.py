@@ -69,7 +69,10 @@ _SUPPORTED_SET: Final = lazy_compile(
     r"set( [-+][Eeuxo]{1,9}| pipefail| errexit| nounset| xtrace| errtrace)+"
 )
 """The calls of `set` that are supported."""
-_OPTIONS: Final = {"errexit": r"([-+])(?:\w*e|\w*o errexit)", "pipefail": r"([-+])\w*o\w* pipefail"}
+_OPTIONS: Final = frozendict() | {
+    "errexit": r"([-+])(?:\w*e|\w*o errexit)",
+    "pipefail": r"([-+])\w*o\w* pipefail",
+}
 """The shell options that matter here, each with a pattern that captures its "-" (on) or "+".
 
 `set -u` does not matter, because an unset variable is always refused.

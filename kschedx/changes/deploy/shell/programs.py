@@ -18,7 +18,7 @@ SELECT_INSTEAD: Final = "select objects with -l or --field-selector, or write ou
 BRANCH_INSTEAD: Final = "keep only the commands that would run"
 CONTEXT_INSTEAD: Final = "name the cluster with --context or --kubeconfig"
 _ADD_NODES_INSTEAD: Final = "for new nodes, give kschedx --add-nodes POOL=N"
-_HINTS: Final = {
+_HINTS: Final = frozendict() | {
     "aws eksctl az gcloud": f"leave it out; {_ADD_NODES_INSTEAD}; to replace a pool's nodes, use "
     "kschedx simulate-upgrade --nodes POOL, or write kubectl drain -l LABEL=POOL",
     "minikube": f"leave it out; {_ADD_NODES_INSTEAD}",
@@ -37,7 +37,9 @@ _HINTS: Final = {
     "xargs": "write kubectl get ... -o name | xargs kubectl ...",
 }
 """The hints for unsupported programs. Each key is a list of programs, separated by spaces."""
-_HINT_BY_PROGRAM: Final = {name: hint for names, hint in _HINTS.items() for name in names.split()}
+_HINT_BY_PROGRAM: Final = frozendict() | {
+    name: hint for names, hint in _HINTS.items() for name in names.split()
+}
 _DEFAULT_HINT: Final = "leave it out, or write the kubectl commands that have its effect"
 
 

@@ -20,6 +20,7 @@ from kschedx.changes.deploy.shell.lines import LineReader
 from kschedx.changes.deploy.shell.problems import Problems
 from kschedx.changes.deploy.shell.syntax import NAME, Chain, Literal, Pipeline, SimpleCommand
 from kschedx.changes.deploy.shell.variables import require_unreserved_name
+lazy from kschedx.changes.deploy.shell.scanner import parse_script
 
 _SHEBANG: Final = lazy_compile(r"#!.*sh[ \t]+(-[Eeux]+(o[ \t]+pipefail)?)\s")
 """Matches a first line such as "#!/bin/bash -e", and captures its shell options."""
@@ -93,8 +94,6 @@ def _parse_source(source: str | Sequence[str], problems: Problems) -> Sequence[C
     if not isinstance(source, str):
         command = SimpleCommand([[Literal(word)] for word in source])
         return [[Pipeline(1, [command])]]
-    from kschedx.changes.deploy.shell.scanner import parse_script  # it loads tree-sitter
-
     require_size(len(source.encode(errors="replace")))
     statements = parse_script(source, problems)
     if options := _SHEBANG.match(source):  # "#!/bin/bash -e" acts like `set -e` in line 1

@@ -54,7 +54,7 @@ _BRACES_OR_TILDE: Final = lazy_compile(r"\{[^{}]*(,|\.\.)|^~")
 """What bash would expand in an unquoted word: `{a,b}`, `{1..3}` or a leading `~`."""
 _WRITE_OUT_HINT: Final = "write out the value, or give it with --env NAME=VALUE"
 _CLOSE_HINT: Final = "close it, or put it in single quotes"
-_UNSUPPORTED_EXPANSIONS: Final = {
+_UNSUPPORTED_EXPANSIONS: Final = frozendict() | {
     r"\$?\((?=\()|\$\[": ("arithmetic", _WRITE_OUT_HINT),
     r"(?<==)\(": ("an array", 'write NAMES="a b", and for NAME in $NAMES'),
     r"[<>]\(": ("a process substitution", "save the output, and name that file"),

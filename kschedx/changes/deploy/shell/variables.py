@@ -36,7 +36,7 @@ _FILE_PATTERN: Final = lazy_compile(r"[*?[]")
 """The characters that make a word a pattern for file names."""
 _USUAL_NAME: Final = lazy_compile(r"[A-Z_][A-Z0-9_]{0,39}|(?:[A-Z]?[a-z_]++){1,4}[0-9]?")
 """The variable names that a message may show. Any other may be the end of a password with a $."""
-_RESERVED: Final = {
+_RESERVED: Final = frozendict() | {
     r"KUBECONFIG|KUBERNETES_MASTER|HELM_KUBE[A-Z_]+": CONTEXT_INSTEAD,
     r"HELM_NAMESPACE": "name the namespace with -n",
     r"HELM_(DRIVER|[A-Z]+_HOME|(REPOSITORY|REGISTRY)_(CONFIG|CACHE))": "set it for kschedx itself",

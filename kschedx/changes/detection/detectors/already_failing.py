@@ -23,6 +23,7 @@ from kschedx.model.snapshot.kinds import ROLLED_OUT
 from kschedx.model.snapshot.snapshot import key_of
 from kschedx.replay.simulate.control_plane import ControlPlane
 from kschedx.replay.simulate.world import World
+lazy from kschedx.changes.detection.new_pods.diagnosed_pod import DiagnosedPod
 
 _OUTLOOK: Final = (
     "Nothing shows that the change repairs it. A tool that waits for it, such as helm upgrade "
@@ -153,8 +154,6 @@ def _why_not_ready(world: World, plane: ControlPlane, keys: Iterable[str], wante
             return f"pod {live.pod.name} {why_not_removed(world, live)}"
         if live.node:
             return f"pod {live.pod.name} {describe_unready_pod(live, world)}"
-        from kschedx.changes.detection.new_pods.diagnosed_pod import DiagnosedPod
-
         scheduler = plane.scheduler_for(live.pod)
         diagnosed = DiagnosedPod.of(live.view, world.cluster, scheduler)
         return f"pod {live.pod.name} is Pending, because {diagnosed.reason}"

@@ -7,8 +7,6 @@ cannot count its pods for another reason; or the simulated drain of a node gets 
 the problem, and points to the fields at fault.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Collection, Iterator, Mapping, Sequence
 
@@ -50,6 +48,7 @@ from kschedx.model.snapshot.snapshot import Snapshot, key_of
 from kschedx.replay.simulate.live_pod import LivePod
 from kschedx.replay.simulate.world import World
 from kschedx.rows.row import Label, Row
+lazy from kschedx.changes.detection.unseen_places import later_room_doubt
 
 
 class _Budget(Record):
@@ -184,8 +183,6 @@ def _with_shared_cause(origin: RiskOrigin) -> RiskOrigin:
 def _doubts_about_room(budget: _Budget, drains: BudgetDrains, cluster: Snapshot) -> Iterator[Doubt]:
     """Yield `room` if a drain goes on only once an evicted pod of the budget runs elsewhere."""
     if drains.pods_over_allowance(budget.item, budget.pods):
-        from kschedx.changes.detection.unseen_places import later_room_doubt
-
         clause = f"{ObjectName.of(budget.item)} lets a drain finish only if evicted pods find room"
         yield later_room_doubt(budget.subject, clause, cluster)
 

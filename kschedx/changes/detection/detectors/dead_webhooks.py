@@ -4,11 +4,9 @@ Such a webhook is often what an uninstalled policy engine or ingress controller 
 simulation itself follows only the webhooks whose pods are not Ready, or go during a change.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from itertools import chain
-from typing import TYPE_CHECKING, NamedTuple
+from typing import NamedTuple
 
 from kschedx.base.record import replace
 from kschedx.changes.deploy.accounting import without_api_group
@@ -30,9 +28,8 @@ from kschedx.model.cluster.admission.webhooks import (
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.replay.apiserver.write import Deleted
 from kschedx.rows.row import Label, Row
-
-if TYPE_CHECKING:
-    from kschedx.changes.detection.admission_requests import SeenRequest
+lazy from kschedx.changes.detection.admission_requests import SeenRequest, requests_of
+lazy from kschedx.changes.detection.validators import Selectors, requests_in
 
 
 class _DeadWebhook(NamedTuple):
@@ -98,9 +95,6 @@ def _audited(dead: Sequence[_DeadWebhook], change: ChangeResult) -> Iterator[Ris
 
 
 def _refused_requests(dead: Sequence[_DeadWebhook], change: ChangeResult) -> Iterator[Issue]:
-    from kschedx.changes.detection.admission_requests import requests_of
-    from kschedx.changes.detection.validators import Selectors, requests_in
-
     selectors = Selectors(change)
     records = (
         list(requests_of(record, change.before, is_scale=False, is_creation=True))

@@ -6,10 +6,7 @@ doubt with `is_about_outcome` leaves open whether the change completes at all. A
 leaves open whether the change is safe.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
-from typing import TYPE_CHECKING
 
 from kschedx.base.record import replace
 from kschedx.base.words import join_few_names, kind_spellings
@@ -42,9 +39,8 @@ from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.cluster.workloads.ownership import Owner, pods_of
 from kschedx.replay.simulate.effect import harmed_effects
 from kschedx.rows.effects import effect_workload_name
-
-if TYPE_CHECKING:
-    from kschedx.changes.deploy.command_results import CommandResult
+lazy from kschedx.changes.deploy.command_results import CommandResult
+lazy from kschedx.changes.scenarios.drain import variants
 
 
 def detect(change: ChangeResult) -> Iterator[Doubt]:
@@ -99,8 +95,6 @@ def _search_limit_doubts(change: ChangeResult) -> Iterator[Doubt]:
             origin = RiskOrigin(rollout.name, headline, rollout.arrivals.message, about="new pods")
             yield Doubt.of(origin, is_about_outcome=False)
     if change.drain and change.drain.worst_run.succeeds:
-        from kschedx.changes.scenarios.drain import variants
-
         nodes = variants.primary_nodes_in_random_order(change.drain.worst_run)
         if untried := nodes[variants.MAX_PRIMARY_NODES :]:
             message = (

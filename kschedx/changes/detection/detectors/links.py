@@ -4,10 +4,7 @@ For example, a release moves its port, and the Service keeps the old number. All
 Ready, and none gets a request. `links/table.py` lists the kinds of links.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
-from typing import TYPE_CHECKING
 
 from kschedx.base.record import replace
 from kschedx.changes.detection.links.relevance import may_touch_links
@@ -24,18 +21,17 @@ from kschedx.changes.verdicts.risk import (
     Verdict,
 )
 from kschedx.changes.verdicts.risk_subject import Aspect, RiskSubject
-
-if TYPE_CHECKING:
-    from kschedx.changes.detection.links.change import LinkedChange
-    from kschedx.changes.detection.links.link import BrokenLink, Link, LinkKind, LostEndpoints
-    from kschedx.model.cluster.wording.references import ObjectName
+lazy from kschedx.changes.detection.audit.broken_links import broken_links
+lazy from kschedx.changes.detection.links.change import LinkedChange
+lazy from kschedx.changes.detection.links.link import BrokenLink, Link, LinkKind, LostEndpoints
+lazy from kschedx.changes.detection.links.resolver import links_broken_by
+lazy from kschedx.changes.detection.links.unchecked import doubts_about_traffic
+lazy from kschedx.model.cluster.wording.references import ObjectName
 
 
 def detect(change: ChangeResult) -> Iterator[Issue]:
     """Yield a risk for each link that the change breaks, and each broken one that is asked for."""
     if scope := change.options.also_tested_links:
-        from kschedx.changes.detection.audit.broken_links import broken_links
-
         for broken, kind, link in broken_links(change, scope):
             if isinstance(broken, Doubt):
                 yield broken
@@ -43,12 +39,6 @@ def detect(change: ChangeResult) -> Iterator[Issue]:
                 yield _as_risk(broken, kind, link, broken.source.object)
     if not may_touch_links(change):
         return
-    # Imported here, because most changes touch no link.
-    from kschedx.changes.detection.links.change import LinkedChange
-    from kschedx.changes.detection.links.link import LostEndpoints
-    from kschedx.changes.detection.links.resolver import links_broken_by
-    from kschedx.changes.detection.links.unchecked import doubts_about_traffic
-
     linked = LinkedChange.of(change)
     yield from doubts_about_traffic(linked)
     for kind, link, explanation in links_broken_by(linked):

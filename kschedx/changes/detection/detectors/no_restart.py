@@ -22,6 +22,7 @@ from kschedx.model.cluster.workloads.ownership import Owner
 from kschedx.model.snapshot.admission.admit import Admission
 from kschedx.replay.simulate.effect import Effect
 from kschedx.rows.refusals import refusal_reason, refusal_rows
+lazy from kschedx.changes.detection.audit.next_pods import obstacle_of_next_pod
 
 _MAX_EXPLAINED: Final = 3
 """The number of failures whose cause is looked for even if that takes a replay of the scheduler."""
@@ -76,8 +77,6 @@ def _failing_restarts(change: ChangeResult, failing: Mapping[Owner, Restart]) ->
 
 def _risk_without_change(name: ObjectName, headline: str, pod: NextPod) -> Risk:
     """Return the risk of a next pod for which no change is to blame, so its workload is named."""
-    from kschedx.changes.detection.audit.next_pods import obstacle_of_next_pod  # only for audits
-
     topic, origin = obstacle_of_next_pod(name, headline, pod)
     return replace(Risk.of(RiskCode.NO_RESTART, topic, origin), workload=name)
 

@@ -62,6 +62,7 @@ from kschedx.replay.simulate.run import Result
 from kschedx.replay.simulate.world import World
 from kschedx.rows.refusals import refusal_reason, refusal_rows
 from kschedx.rows.row import Label, Row
+lazy from kschedx.changes.detection.unseen_places import later_room_doubt
 
 _SURGE_ROW: Final = Row(Label.STRATEGY, "a rollout starts a new pod before it stops an old one")
 
@@ -138,8 +139,6 @@ def _check_next_rollout(
             or not returns_to_running_revision(item, change.before)
         )
         if is_doubted and target.pods_in(start.world):
-            from kschedx.changes.detection.unseen_places import later_room_doubt
-
             clause = f"the next rollout of {name} needs room for an extra pod"
             yield later_room_doubt(name, clause, change.before)
         return

@@ -1,9 +1,6 @@
 """Reports that a policy or a webhook of the cluster refuses a write or its pods, or may do so."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
-from typing import TYPE_CHECKING
 
 from kschedx.base.record import replace
 from kschedx.base.words import join_few_names
@@ -17,10 +14,8 @@ from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.apiserver.write import Write
 from kschedx.replay.simulate.refusals import DeniedPods
 from kschedx.rows.row import Label, Row
-
-if TYPE_CHECKING:
-    from kschedx.changes.detection.admission_requests import SeenRequest
-    from kschedx.changes.detection.validators import PossibleRefusal
+lazy from kschedx.changes.detection.admission_requests import SeenRequest
+lazy from kschedx.changes.detection.validators import PossibleRefusal, possible_refusals
 
 
 def detect(change: ChangeResult) -> Iterator[Issue]:
@@ -30,8 +25,6 @@ def detect(change: ChangeResult) -> Iterator[Issue]:
     has_webhooks = bool(cluster.all(ValidatingWebhookConfiguration))
     if not (has_policies or (has_webhooks and (change.writes or change.untracked_deletions))):
         return
-    from kschedx.changes.detection.validators import possible_refusals
-
     for refusals in possible_refusals(change):
         first = refusals[0]
         if is_simulated(first.seen, change):

@@ -29,6 +29,7 @@ from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.snapshot.snapshot import Source
 from kschedx.replay.apiserver.write import Deleted, Refused, Write
 from kschedx.rows.row import Label, Row
+lazy from kschedx.input.files.field_positions import ManifestText
 
 
 def detect(change: ChangeResult) -> Iterator[Risk]:
@@ -163,8 +164,6 @@ def _location_rows(error: KschedxError, refused: Sequence[Refused]) -> Iterator[
     """Yield the file and the line of each refused field that the error is about."""
     if not isinstance(error, RefusedWriteError):
         return
-    from kschedx.input.files.field_positions import ManifestText
-
     for write in refused:
         named = write.requested_object
         refusal = write.first_refusal

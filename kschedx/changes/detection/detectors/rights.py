@@ -7,6 +7,7 @@ from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.verdicts.doubt_subject import Uncertainty
 from kschedx.changes.verdicts.risk import Doubt, DoubtCode, Issue, Risk, RiskCode
 from kschedx.changes.verdicts.risk_subject import Aspect, RiskSubject
+lazy from kschedx.changes.deploy.needed_rights import rights_needed_by
 
 
 def detect(change: ChangeResult) -> Iterator[Issue]:
@@ -14,8 +15,6 @@ def detect(change: ChangeResult) -> Iterator[Issue]:
     review = change.before.server_review
     if review is None or not review.denied:
         return
-    from kschedx.changes.deploy.needed_rights import rights_needed_by
-
     has_changed_rights = False
     for command in change.commands:
         end = command.end

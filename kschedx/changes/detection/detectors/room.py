@@ -6,21 +6,17 @@ pods ask for something that the running ones do not, such as a mistyped node lab
 """
 
 from collections.abc import Iterator, Sequence
-from typing import TYPE_CHECKING
 
 from kschedx.changes.detection.result import ChangeResult
 from kschedx.changes.verdicts.origin import ABOUT_LATER_ROOM
 from kschedx.changes.verdicts.risk import Doubt, DoubtCode, Issue, RiskCode
-
-if TYPE_CHECKING:
-    from kschedx.model.cluster.wording.references import ObjectName
+lazy from kschedx.changes.detection.unseen_places import doubts_about_places
+lazy from kschedx.model.cluster.wording.references import ObjectName
 
 
 def detect(change: ChangeResult) -> Iterator[Doubt]:
     """Yield the doubts about each workload that gets new pods, now or at its next run."""
     if change.before.lacks_rest_of_cluster:
-        from kschedx.changes.detection.unseen_places import doubts_about_places
-
         yield from doubts_about_places(change)
 
 

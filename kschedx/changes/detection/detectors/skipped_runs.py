@@ -3,10 +3,8 @@
 An audit tests all CronJobs, and a change those that it writes: their new spec would never run.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from kschedx.changes.detection.facts import JobHoldsCronJob
 from kschedx.changes.detection.next_pod import ScaleUps
@@ -20,9 +18,7 @@ from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.apiserver.write import Refused, Write
 from kschedx.rows.row import Label, Row
-
-if TYPE_CHECKING:
-    from kschedx.changes.detection.held_cron_jobs import ActiveJob
+lazy from kschedx.changes.detection.held_cron_jobs import ActiveJob, jobs_without_end
 
 _ABOUT: Final = "active Job"
 
@@ -32,8 +28,6 @@ def detect(change: ChangeResult) -> Iterator[Issue]:
     # Without a real cluster, no earlier Job is known.
     if change.before.is_invented or not (cron_jobs := _tested_cron_jobs(change)):
         return
-    from kschedx.changes.detection.held_cron_jobs import jobs_without_end  # rarely needed
-
     scale_ups = ScaleUps(change.world)
     for cron_job in cron_jobs:
         name = ObjectName.of(cron_job)

@@ -64,6 +64,7 @@ from kschedx.changes.verdicts.origin import (
 from kschedx.changes.verdicts.risk import Doubt, Issue, Risk, RiskCode, RiskTopic
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.replay.simulate.scenario import Simulated
+lazy from kschedx.changes.detection.obstacles import with_obstacles
 
 DETECTORS: Final[Sequence[Detector]] = (
     refused.detect,  # kubectl, Helm or the API server refuses a step
@@ -126,8 +127,6 @@ def find_issues(change: ChangeResult) -> list[Issue]:
         issues = list(with_unread_namespaces(issues, change))
     if not (change.options.lists_obstacles and any(isinstance(each, Risk) for each in issues)):
         return issues
-    from kschedx.changes.detection.obstacles import with_obstacles  # a harmless change needs none
-
     return with_obstacles(issues, change)
 
 

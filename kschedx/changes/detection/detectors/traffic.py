@@ -33,6 +33,9 @@ from kschedx.model.cluster.workloads.ownership import (
 )
 from kschedx.model.ecosystem.version_labels import VERSION_LABELS
 from kschedx.model.snapshot.snapshot import key_of
+lazy from kschedx.changes.detection.links.change import LinkedChange
+lazy from kschedx.changes.detection.links.link import LostEndpoints
+lazy from kschedx.changes.detection.links.used_services import user_of
 
 _NOT_SIMULATED: Final = "and traffic is not simulated"
 
@@ -60,11 +63,6 @@ def detect(change: ChangeResult) -> Iterator[Issue]:
 
 
 def _issues_by_use(losses: Sequence[_Loss], change: ChangeResult) -> Iterator[Issue]:
-    # Imported here, because most changes touch no link.
-    from kschedx.changes.detection.links.change import LinkedChange
-    from kschedx.changes.detection.links.link import LostEndpoints
-    from kschedx.changes.detection.links.used_services import user_of
-
     linked = LinkedChange.of(change)
     for doubt, origin, workload, phase in losses:
         if user := user_of(origin.object, linked.after):

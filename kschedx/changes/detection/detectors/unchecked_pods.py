@@ -6,10 +6,8 @@ fine. A `RiskOrigin` holds the object and the words of a doubt. Its `about` is a
 tells the doubts about one object apart.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterator, Sequence
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from kschedx.base.record import replace
 from kschedx.base.words import inflect, join_names
@@ -27,21 +25,21 @@ from kschedx.model.cluster.status.missing_facts import MissingFact, missing_fact
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.snapshot.admission.admit import Admission
 from kschedx.model.snapshot.admission.pod_security import SecurityLevel
-
-if TYPE_CHECKING:
-    from kschedx.changes.detection.new_pods.volcano_jobs import VolcanoJobOutcome
-
+lazy from kschedx.changes.detection.new_pods.volcano_jobs import VolcanoJobOutcome
 
 ABOUT_CUSTOM_RESOURCE: Final = "custom resource"
 """The value of `RiskOrigin.about` for a custom resource whose pods are not checked."""
-_CODE_BY_ABOUT: Final = {
+_CODE_BY_ABOUT: Final = frozendict() | {
     ABOUT_MISSING_INPUT: DoubtCode.NOT_READ,
     ABOUT_CUSTOM_RESOURCE: DoubtCode.CUSTOM_RESOURCE,
     "mutating policy": DoubtCode.POLICY,
     "unknown fields": DoubtCode.FIELD,
 }
 """The public code of a doubt, by its `RiskOrigin.about`. Any other doubt is "not-simulated"."""
-_CLASS_FIELDS: Final = {"PriorityClass": "priorityClassName", "RuntimeClass": "runtimeClassName"}
+_CLASS_FIELDS: Final = frozendict() | {
+    "PriorityClass": "priorityClassName",
+    "RuntimeClass": "runtimeClassName",
+}
 
 
 def detect(change: ChangeResult) -> Iterator[Doubt]:

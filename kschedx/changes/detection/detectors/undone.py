@@ -5,10 +5,8 @@ its next sync. This module also reports the opposite case: a manifest that reset
 replicas which an autoscaler has set.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from kschedx.base.record import replace
 from kschedx.changes.deploy.target import Target
@@ -33,11 +31,9 @@ from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.apiserver.merging.differences import differences
 from kschedx.replay.apiserver.write import Write, schema_in
 from kschedx.rows.row import Label, Row
+lazy from kschedx.changes.deploy.manifests.scaling import Scaling
 
-if TYPE_CHECKING:
-    from kschedx.changes.deploy.manifests.scaling import Scaling
-
-_NOT_IN_MANIFEST: Final = {
+_NOT_IN_MANIFEST: Final = frozendict() | {
     "PersistentVolumeClaim": "its data",
     "PersistentVolume": "any data that is deleted with it",
     "Namespace": "any data or objects that no manifest has",

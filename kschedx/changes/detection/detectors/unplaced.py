@@ -4,10 +4,7 @@ Only certain problems are risks, and the detector `unchecked_pods` has the uncer
 runs follow the workload's rollout, it gets stuck there, and the detector `stuck` reports that.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
-from typing import TYPE_CHECKING
 
 from kschedx.base.similar import nearest_first
 from kschedx.base.words import format_count, join_names
@@ -27,9 +24,8 @@ from kschedx.changes.verdicts.risk import Risk, RiskTopic
 from kschedx.model.cluster.wording.names import relative_name
 from kschedx.replay.simulate import kubelet
 from kschedx.rows.row import Label, Row
-
-if TYPE_CHECKING:
-    from kschedx.changes.detection.new_pods.volcano_jobs import VolcanoJobOutcome
+lazy from kschedx.changes.detection.new_pods.pending import describe_pending_pods
+lazy from kschedx.changes.detection.new_pods.volcano_jobs import VolcanoJobOutcome
 
 
 def detect(change: ChangeResult) -> Iterator[Risk]:
@@ -65,9 +61,6 @@ def _rejected_pods(placed: Sequence[NewPods], *, for_volumes: bool) -> Iterator[
     """Report the pods that the scheduler rejects, either for their volumes or for another cause."""
     for pods in placed:
         if (pod := pods.rejected_pod) and pod.blocked_by_volumes == for_volumes:
-            # Imported here, because a harmless change needs no diagnosis.
-            from kschedx.changes.detection.new_pods.pending import describe_pending_pods
-
             yield describe_pending_pods(pods, pod, placed)
 
 

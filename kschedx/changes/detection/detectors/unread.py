@@ -74,6 +74,10 @@ from kschedx.model.snapshot.snapshot import Snapshot, left_out_owners
 from kschedx.replay.apiserver.write import Deleted, Refused, Write, orphans_dependents
 from kschedx.replay.simulate.controllers.statefulset_claims import deletes_claims_with_set
 from kschedx.rows.row import Row
+lazy from kschedx.changes.detection.links.needs import (
+    is_unread_only_outside,
+    kinds_that_may_hide_a_risk,
+)
 
 _REFUSES_PODS: Final = "a {kind} may refuse the pods of {name}"
 _GOES_ALONG: Final = "a {kind} may be deleted with {name}"
@@ -139,12 +143,6 @@ def _unmet_needs_of_links(change: ChangeResult, others: Sequence[_Need]) -> list
     """Return the unread kinds that may have the other end of a link, unless `others` has them."""
     if not may_touch_links(change):
         return []
-    # Imported here, because most changes touch no link.
-    from kschedx.changes.detection.links.needs import (
-        is_unread_only_outside,
-        kinds_that_may_hide_a_risk,
-    )
-
     doubted = {(need.subject, need.kind) for need in others}
     return [
         _Need(

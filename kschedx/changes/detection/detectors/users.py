@@ -12,16 +12,14 @@ from kschedx.model.api.node import Node
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.workloads.workload import PodOwner
 from kschedx.replay.apiserver.write import Write
+lazy from kschedx.changes.detection.net_changes import net_changes
+lazy from kschedx.changes.detection.users.results import Losses
 
 
 def detect(change: ChangeResult) -> Iterator[Issue]:
     """Yield a risk for each object whose users lose it, and a doubt if they cannot be seen."""
     if not (change.untracked_deletions or any(map(_may_matter, change.writes))):
         return
-    # Imported here, because most changes write only workloads.
-    from kschedx.changes.detection.net_changes import net_changes
-    from kschedx.changes.detection.users.results import Losses
-
     changes = change.derived(net_changes)
     for found in change.derived(Losses).results():
         issue: Issue

@@ -19,6 +19,8 @@ from kschedx.changes.verdicts.risk import (
     RiskTopic,
 )
 from kschedx.model.cluster.wording.references import ObjectName
+lazy from kschedx.changes.detection.audit.next_pods import failing_workloads, refused_first_pods
+lazy from kschedx.changes.detection.audit.rollouts import Rollouts
 
 
 def detect(change: ChangeResult) -> Iterator[Issue]:
@@ -26,10 +28,6 @@ def detect(change: ChangeResult) -> Iterator[Issue]:
     scope = change.options.audit
     if scope is None:
         return
-    # Imported here, because only an audit needs them.
-    from kschedx.changes.detection.audit.next_pods import failing_workloads, refused_first_pods
-    from kschedx.changes.detection.audit.rollouts import Rollouts
-
     restarts = change.restarts.newly_failing if change.restarts else ()
     failing = {ObjectName(*owner) for owner in restarts}
     for origin in failing_workloads(change):

@@ -29,7 +29,11 @@ from kschedx.model.api.network_policies import NetworkPolicy
 from kschedx.model.api.routes import GatewayRoute, Ingress
 
 _POD_SECURITY_PREFIX: Final = "pod-security.kubernetes.io/"
-_STATES: Final = {True: LinkState.HOLDS, False: LinkState.BROKEN, None: LinkState.UNKNOWN}
+_STATES: Final = frozendict() | {
+    True: LinkState.HOLDS,
+    False: LinkState.BROKEN,
+    None: LinkState.UNKNOWN,
+}
 
 
 class _ConnectionLink(Link):

@@ -23,6 +23,7 @@ from kschedx.model.snapshot.admission.unread_fields import service_account_of
 from kschedx.model.snapshot.kinds import LINK_END_BY_NAME
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.apiserver.write import Deleted, Refused, Write
+lazy from kschedx.changes.deploy.link_ends import typed_link_end
 
 _Label = tuple[str, str]
 
@@ -68,8 +69,6 @@ def _may_touch_link(write: Write, cluster: Snapshot) -> bool:
 
 def _is_same_link_end(write: Write, cluster: Snapshot) -> bool:
     """Return whether a written Ingress or the like is known to stay as it is."""
-    from kschedx.changes.deploy.link_ends import typed_link_end
-
     name = write.name
     kind = LINK_END_BY_NAME[name.kind]
     if not kind.is_read_from_cluster:  # the typed form of a plugin's policy lacks its rules

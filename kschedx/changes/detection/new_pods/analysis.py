@@ -5,11 +5,8 @@ deadlocks, for preemption and for doubts. A "target" is a workload of the manife
 `target.shown_name` is its name as written there.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Sequence
 from functools import cached_property
-from typing import TYPE_CHECKING
 
 from kschedx.base.record import Record
 from kschedx.changes.deploy.manifests.simulated import SimulatedApply
@@ -23,10 +20,11 @@ from kschedx.model.api.optional import LOCAL_QUEUE, QUEUE_LABEL
 from kschedx.model.api.validation import ValidationFault
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.snapshot.kinds import KUEUE
-
-if TYPE_CHECKING:
-    from kschedx.changes.detection.new_pods.kueue_jobs import KueueJobs
-    from kschedx.changes.detection.new_pods.volcano_jobs import VolcanoJobOutcome
+lazy from kschedx.changes.detection.new_pods.kueue_jobs import KueueJobs, replay_kueue_jobs
+lazy from kschedx.changes.detection.new_pods.volcano_jobs import (
+    VolcanoJobOutcome,
+    schedule_new_jobs,
+)
 
 
 class NewPodAnalysis(Record, dict=True):
@@ -86,8 +84,6 @@ class NewPodAnalysis(Record, dict=True):
         """Volcano's decision about each new Volcano job of the manifests."""
         if not (jobs := self.applied.plan.manifests.new_volcano_jobs(self.applied.before)):
             return ()
-        from kschedx.changes.detection.new_pods.volcano_jobs import schedule_new_jobs
-
         return schedule_new_jobs(jobs, self.applied)
 
     @cached_property
@@ -104,8 +100,6 @@ class NewPodAnalysis(Record, dict=True):
         kueue_objects = (applied.with_non_workloads.all(kind.type_if_loaded) for kind in KUEUE)
         if not has_queued_workload and not any(kueue_objects):
             return None
-        from kschedx.changes.detection.new_pods.kueue_jobs import replay_kueue_jobs
-
         return replay_kueue_jobs(applied)
 
     @property

@@ -9,7 +9,6 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from enum import Enum, auto
 from functools import cached_property
-from typing import TYPE_CHECKING
 
 from kschedx.base.record import Record, field
 from kschedx.changes.deploy.target import Target
@@ -28,12 +27,10 @@ from kschedx.replay.simulate.orders import Choices
 from kschedx.replay.simulate.pod_limit import room_on_empty_nodes
 from kschedx.replay.simulate.scenario import Simulated
 from kschedx.replay.simulate.world import World
-
-if TYPE_CHECKING:
-    from kschedx.changes.deploy.operated.resource_change import ResourceChange
-    from kschedx.changes.detection.new_pods.diagnosed_pod import DiagnosedPod
-    from kschedx.changes.detection.new_pods.shared_volumes import ClaimConflict
-    from kschedx.changes.scenarios.rollout.analysis import RolloutAnalysis
+lazy from kschedx.changes.deploy.operated.resource_change import ResourceChange
+lazy from kschedx.changes.detection.new_pods.diagnosed_pod import DiagnosedPod, diagnose_new_pod
+lazy from kschedx.changes.detection.new_pods.shared_volumes import ClaimConflict
+lazy from kschedx.changes.scenarios.rollout.analysis import RolloutAnalysis
 
 
 class Course(Enum):
@@ -201,8 +198,6 @@ class NewPods(Record, dict=True):
         """The first pod without a node, with the reason; None if all have one."""
         if not self.without_node:
             return None
-        from kschedx.changes.detection.new_pods.diagnosed_pod import diagnose_new_pod
-
         return diagnose_new_pod(self.without_node[0], self.target.workload, self.run, self.before)
 
     @property

@@ -5,8 +5,6 @@ mount a claim that the same chart creates later. So each group of hooks that run
 simulated as an apply of its own. The `origin` of an issue holds the object and the words to report.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from kschedx.base.record import replace
@@ -29,6 +27,7 @@ from kschedx.input.files.hooks import Hook
 from kschedx.model.api.policy import ResourceQuota
 from kschedx.model.cluster.wording.references import ObjectName
 from kschedx.model.snapshot.snapshot import Snapshot
+lazy from kschedx.changes.detection.new_pods import hook_order
 
 
 def hook_issues(analysis: NewPodAnalysis) -> Iterator[Issue]:
@@ -36,8 +35,6 @@ def hook_issues(analysis: NewPodAnalysis) -> Iterator[Issue]:
     plan = analysis.applied.plan
     if not plan.manifests.life_cycles:
         return
-    from kschedx.changes.detection.new_pods import hook_order  # most manifests have no hooks
-
     yield from hook_order.issues_of_left_hooks(plan)
     yield from hook_order.issues_of_workloads(plan)
     stopped_by_waves = {origin_of(risk).object for risk in wave_risks(plan)}

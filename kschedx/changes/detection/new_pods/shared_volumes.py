@@ -21,6 +21,7 @@ from kschedx.model.cluster.storage.claims import named_claims
 from kschedx.model.cluster.workloads.ownership import template_of
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.rows.row import Label, Row
+lazy from kschedx.diagnosis.diagnoses.storage.matching import volume_differences
 
 
 class ClaimConflict(NamedTuple):
@@ -171,8 +172,6 @@ def _is_never_attached(claim: PersistentVolumeClaim, written: Snapshot) -> bool:
     Kubernetes enforces ReadWriteOnce when it attaches a volume. A volume such as an NFS share is
     only mounted, so several nodes can use it anyway.
     """
-    from kschedx.diagnosis.diagnoses.storage.matching import volume_differences
-
     volumes = written.all(PersistentVolume).values()
     if claim.spec.volume_name:
         matching = [volume for volume in volumes if volume.name == claim.spec.volume_name]

@@ -25,7 +25,7 @@ from kschedx.changes.verdicts.risk import (
 )
 from kschedx.rows.row import Label, Row
 
-_STOPPING_TOPICS: Final = {
+_STOPPING_TOPICS: Final = frozendict() | {
     RiskTopic.NO_NODE: "unschedulable",
     RiskTopic.POD_REFUSED: "not-created",
     RiskTopic.CANNOT_START: "never-starts",

@@ -31,7 +31,7 @@ from kschedx.model.snapshot.snapshot import Snapshot
 
 _INGRESS: Final = ServedKind("networking.k8s.io/v1", "Ingress", "ingresses", is_namespaced=True)
 _ROLE: Final = ServedKind("rbac.authorization.k8s.io/v1", "Role", "roles", is_namespaced=True)
-_NAMED_BY: Final = {
+_NAMED_BY: Final = frozendict() | {
     "IngressClass": (_INGRESS,),
     "Secret": (_INGRESS,),
     "Role": BINDING_KINDS,

@@ -18,7 +18,10 @@ from kschedx.model.snapshot.admission.requirements import CONFIG_KINDS, filled_b
 from kschedx.model.snapshot.snapshot import ConfigContents
 from kschedx.replay.apiserver.objects.version import Knowledge
 
-_PORT_FIELDS: Final = {"Service": "spec.ports", f"Gateway.{GATEWAY_API}": "spec.listeners"}
+_PORT_FIELDS: Final = frozendict() | {
+    "Service": "spec.ports",
+    f"Gateway.{GATEWAY_API}": "spec.listeners",
+}
 
 
 class Part(Enum):

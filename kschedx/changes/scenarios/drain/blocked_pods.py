@@ -19,7 +19,7 @@ from kschedx.model.cluster.workloads.operators import operator_of
 from kschedx.replay.simulate.live_pod import LivePod
 from kschedx.rows.row import Label, Row
 
-_REFUSED_PODS: Final = {
+_REFUSED_PODS: Final = frozendict() | {
     BlockReason.NO_CONTROLLER: "pods without a controller",
     BlockReason.LOCAL_DATA: "pods with emptyDir data",
     BlockReason.DAEMON_SET: "DaemonSet pods",

@@ -45,13 +45,13 @@ from kschedx.replay.simulate.live_pod import LivePod
 from kschedx.replay.simulate.outcome import DrainEndState, Outcome
 from kschedx.replay.simulate.scheduling import why_pending
 
-_OBJECTIONS: Final = {
+_OBJECTIONS: Final = frozendict() | {
     BlockReason.NO_CONTROLLER: "no controller would recreate it",
     BlockReason.LOCAL_DATA: "emptyDir volumes, whose data would be lost",
     BlockReason.DAEMON_SET: "managed by a DaemonSet",
 }
 """What kubectl drain objects to in a pod, by the reason for which it refuses the node."""
-_TIMELINE_CODES: Final = {
+_TIMELINE_CODES: Final = frozendict() | {
     "deleted": "evicted",
     "eviction-refused": "refused",
     "preempts": "preempts",

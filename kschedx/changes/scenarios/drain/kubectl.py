@@ -97,7 +97,7 @@ class BlockReason(enum.Enum):
     """A new pod has landed on the cordoned node, which fails a drain with `fails_on_new_pod`."""
 
 
-NEEDED_OPTION: Final = {
+NEEDED_OPTION: Final = frozendict() | {
     BlockReason.NO_CONTROLLER: "--force",
     BlockReason.LOCAL_DATA: "--delete-emptydir-data",
     BlockReason.DAEMON_SET: "--ignore-daemonsets",

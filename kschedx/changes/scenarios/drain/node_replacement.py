@@ -5,8 +5,6 @@ nodes, while another upgrades each node in place and uncordons it. A `NodeReplac
 strategy, which the simulation in `maintenance.py` carries out.
 """
 
-from __future__ import annotations
-
 import enum
 
 from kschedx.base.record import Record

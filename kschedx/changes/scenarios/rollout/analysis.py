@@ -8,7 +8,7 @@ that gets stuck in one run and completes in another is "at risk".
 
 from collections.abc import Sequence
 from functools import cached_property
-from typing import TYPE_CHECKING, Self
+from typing import Self
 
 from kschedx.base.record import Record, replace
 from kschedx.base.words import format_count
@@ -58,9 +58,7 @@ from kschedx.replay.simulate.new_pod_doubts import mark_uncertain_new_pods
 from kschedx.replay.simulate.rollout import SimulatedRollout
 from kschedx.replay.simulate.unready_pods import Recovery
 from kschedx.rows.row import Label, Row, assumption_row
-
-if TYPE_CHECKING:
-    from kschedx.diagnosis.investigation import Investigation
+lazy from kschedx.diagnosis.investigation import Investigation, investigate
 
 
 class RolloutAnalysis(Record, dict=True):
@@ -140,8 +138,6 @@ class RolloutAnalysis(Record, dict=True):
     @cached_property
     def pending_investigation(self) -> Investigation | None:
         """The analysis of why a new pod stays Pending; None if no new pod does."""
-        from kschedx.diagnosis.investigation import investigate
-
         live = self.worst_run.stuck_pod
         if live is None or live.node or live not in self.worst_run.new_pods:
             return None

@@ -5,8 +5,6 @@ rollout is then simulated. `differences` gives phrases such as "replicas 3 -> 5"
 `Rollable` is a workload that has rollouts, such as a Deployment, a StatefulSet or a DaemonSet.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping
 from enum import Enum
 from typing import Final

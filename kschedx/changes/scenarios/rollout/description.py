@@ -5,8 +5,6 @@ The entry point is `describe`. A competitor is a pod of another workload that ta
 the rollout has freed, such as a Pending Job's pod that gets the node of a deleted `db-0`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from functools import cached_property
 from typing import Final
@@ -36,7 +34,7 @@ from kschedx.replay.simulate.outcome import Outcome
 from kschedx.replay.simulate.rollout import SimulatedRollout
 from kschedx.replay.simulate.scheduling import why_pending
 
-_SENTENCES: Final = {
+_SENTENCES: Final = frozendict() | {
     "created": "{name} created",
     "arrived": "a new pod is created: {name}",
     "ready": "{name} Ready",

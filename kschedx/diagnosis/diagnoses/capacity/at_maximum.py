@@ -6,8 +6,6 @@ diagnoses read `evidence.shortage`, which says what the pod's nodes lack. Their 
 the clause for the answer's first sentence, and `shared_reason` that for a list of many pods.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from typing import Final, Self
 
@@ -173,7 +171,7 @@ class NoPodSlot(LacksRoom):
             yield Row(Label.USED_BY, f"DaemonSets and static pods ({slots})")
 
 
-OBSTACLE_STEPS: Final = {
+OBSTACLE_STEPS: Final = frozendict() | {
     Obstacle.LIMIT: "Raise the {limit} of {group}",
     Obstacle.QUOTA: "Raise the quota in your cloud account, or free some of it",
     Obstacle.NO_MACHINE: (

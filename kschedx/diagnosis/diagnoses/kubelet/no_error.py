@@ -36,13 +36,13 @@ from kschedx.model.cluster.wording.statements import Origin
 from kschedx.model.ecosystem.taints import NOT_READY, UNREACHABLE
 from kschedx.rows.row import Label, Row
 
-_REASON_BY_READY_STATUS: Final = {
+_REASON_BY_READY_STATUS: Final = frozendict() | {
     "Gone": "its node does not exist",
     "Unknown": "its node has stopped reporting",
     "False": "its node is not Ready",
 }
 """The headline's reason for each status of a node's Ready condition; "Gone" is a deleted node."""
-_TAINT_BY_READY_STATUS: Final = {"Unknown": UNREACHABLE, "False": NOT_READY}
+_TAINT_BY_READY_STATUS: Final = frozendict() | {"Unknown": UNREACHABLE, "False": NOT_READY}
 """The key of the taint that Kubernetes gives a node for each status of its Ready condition."""
 _READY_AGAIN_TEXT: Final = "the node has become Ready again since it got the pod"
 _WAITS_FOR_IMAGE: Final = waiting_outlook("its image is pulled")

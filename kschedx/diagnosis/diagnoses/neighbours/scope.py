@@ -199,7 +199,7 @@ def find_term_selector(text: str, pod: PodView | None) -> Selector:
     return next((term.selector for term in terms if str(term.selector) == text), NOTHING)
 
 
-_PRESENCE_WORDS: Final = {EXISTS: "the label", DOES_NOT_EXIST: "no label"}
+_PRESENCE_WORDS: Final = frozendict() | {EXISTS: "the label", DOES_NOT_EXIST: "no label"}
 """The words before a label's key, for the operators that ask only whether the label is there."""
 
 

@@ -236,7 +236,7 @@ def lost_api_server(pod: Pod) -> bool:
     return _NO_API_SERVER.search(recorded.text) is not None
 
 
-_CONDITION_BY_TAINT: Final = {
+_CONDITION_BY_TAINT: Final = frozendict() | {
     "node.kubernetes.io/unreachable": "Ready",
     "node.kubernetes.io/not-ready": "Ready",
     "node.kubernetes.io/disk-pressure": "DiskPressure",

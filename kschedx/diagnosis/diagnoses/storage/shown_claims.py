@@ -38,7 +38,7 @@ _EVENT_REASONS: Final = ("ProvisioningFailed", "FailedBinding", "ExternalProvisi
 """The reasons of the events that say why a claim has no volume."""
 _PROVISIONER_PATTERN: Final = r"external provisioner ['\"]([\w./-]+)"
 """The pattern for the provisioner's name in the event ExternalProvisioning."""
-_FIELD_BY_FACT: Final = {
+_FIELD_BY_FACT: Final = frozendict() | {
     "storage_class": unknown.CLAIM_CLASS,
     "volume_mode": unknown.VOLUME_MODE,
     "capacity_bytes": "spec.capacity.storage",

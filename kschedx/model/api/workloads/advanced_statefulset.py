@@ -12,8 +12,9 @@ from collections.abc import Iterator
 from typing import ClassVar, Self
 
 from kschedx.base.record import replace
-from kschedx.model.api.meta import IntOrString, Struct
+from kschedx.model.api.meta import IntOrString
 from kschedx.model.api.numbers import Int32
+from kschedx.model.api.struct import Struct
 from kschedx.model.api.validation import InvalidField
 from kschedx.model.api.workloads.cloneset import UpdateOrder
 from kschedx.model.api.workloads.kruise import (

@@ -17,9 +17,10 @@ from typing import ClassVar, Final, Self
 from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.record import field, replace
 from kschedx.model.api.json_patch import Operation
-from kschedx.model.api.meta import IntOrString, LabelSelector, ObjectMeta, OwnerReference, Struct
+from kschedx.model.api.meta import IntOrString, LabelSelector, ObjectMeta, OwnerReference
 from kschedx.model.api.numbers import Int32, parse_integer, scaled_value
 from kschedx.model.api.pod import Affinity, Pod, PodAffinity, PodAffinityTerm, PodTemplate
+from kschedx.model.api.struct import Struct
 from kschedx.model.api.validation import InvalidField
 from kschedx.model.api.workloads.revision import Revision
 from kschedx.model.api.workloads.rollable import Rollable
@@ -34,7 +35,7 @@ from kschedx.model.api.workloads.workload import (
 SCALE_DOWN_DEADLINE: Final = "scale-down-deadline"
 """The annotation with the time at which a Rollout's old ReplicaSet is scaled down."""
 _DURATION_PART: Final = lazy_compile(r"(\d{1,12}(?:\.\d*)?|\.\d+)(h|ms|m|s|us|µs|ns)", re.ASCII)
-_SECONDS_PER_UNIT: Final = {
+_SECONDS_PER_UNIT: Final = frozendict() | {
     "h": 3600,
     "m": 60,
     "s": 1,

@@ -14,10 +14,11 @@ from typing import ClassVar, Final, Self
 import msgspec
 
 from kschedx.base.record import replace
-from kschedx.model.api.meta import IntOrString, LabelSelector, Struct
+from kschedx.model.api.meta import IntOrString, LabelSelector
 from kschedx.model.api.numbers import Int32, scaled_value
 from kschedx.model.api.pod import Pod, PodTemplate
 from kschedx.model.api.storage import PersistentVolumeClaimTemplate
+from kschedx.model.api.struct import Struct
 from kschedx.model.api.validation import InvalidField
 from kschedx.model.api.workloads.kruise import (
     IN_PLACE,

@@ -11,9 +11,10 @@ from collections.abc import Iterator
 from typing import ClassVar, Self
 
 from kschedx.base.record import replace
-from kschedx.model.api.meta import IntOrString, LabelSelector, Struct
+from kschedx.model.api.meta import IntOrString, LabelSelector
 from kschedx.model.api.numbers import Int32, Int64, scaled_value
 from kschedx.model.api.pod import Pod, PodTemplate
+from kschedx.model.api.struct import Struct
 from kschedx.model.api.validation import InvalidField
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.api.workloads.strategy import (

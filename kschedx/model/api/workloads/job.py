@@ -10,9 +10,10 @@ Differences: a CronJob's schedule is not read.
 from typing import ClassVar, Final, Self
 
 from kschedx.base.record import replace
-from kschedx.model.api.meta import LabelSelector, ObjectMeta, Struct
+from kschedx.model.api.meta import LabelSelector, ObjectMeta
 from kschedx.model.api.numbers import Int32
 from kschedx.model.api.pod import PodTemplate
+from kschedx.model.api.struct import Struct
 from kschedx.model.api.workloads.workload import PodOwner, RunCounts, Workload, WorkloadCondition
 
 NEXT_RUN_SUFFIX: Final = "-next-run"

@@ -13,8 +13,8 @@ from collections.abc import Collection, Iterator
 from typing import Final
 
 from kschedx.base.record import replace
-from kschedx.model.api.meta import Struct
 from kschedx.model.api.pod import PodSpec, PodTemplate
+from kschedx.model.api.struct import Struct
 from kschedx.model.api.validation import InvalidField, RefusalAdvice
 
 # The policies for updating a pod.
@@ -58,7 +58,7 @@ REPLACES_EARLY_LABEL: Final = "apps.kruise.io/cloneset-scaling-exclude-preparing
 """The label of a CloneSet that replaces a pod while the pod still waits for its preDelete hook."""
 PREPARING_DELETE: Final = "PreparingDelete"
 PREPARING_UPDATE: Final = "PreparingUpdate"
-HOOK_BY_STATE: Final = {
+HOOK_BY_STATE: Final = frozendict() | {
     "PreparingNormal": "preNormal",
     PREPARING_UPDATE: "inPlaceUpdate",
     "Updated": "inPlaceUpdate",

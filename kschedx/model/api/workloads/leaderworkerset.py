@@ -17,10 +17,11 @@ import msgspec
 
 from kschedx.base.record import replace
 from kschedx.base.words import format_count
-from kschedx.model.api.meta import IntOrString, LabelSelector, Struct
+from kschedx.model.api.meta import IntOrString, LabelSelector
 from kschedx.model.api.numbers import Int32, parse_integer, scaled_value
 from kschedx.model.api.pod import Pod, PodTemplate
 from kschedx.model.api.storage import PersistentVolumeClaimTemplate
+from kschedx.model.api.struct import Struct
 from kschedx.model.api.validation import InvalidField
 from kschedx.model.api.workloads.revision import ControllerRevision, LeaderWorkerTemplate, Revision
 from kschedx.model.api.workloads.rollable import Rollable

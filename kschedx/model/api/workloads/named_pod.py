@@ -8,8 +8,9 @@ template for each pod. `NamedPods` combines these pods into one workload.
 from typing import Self
 
 from kschedx.base.record import replace
-from kschedx.model.api.meta import OwnerReference, StringMap, Struct
+from kschedx.model.api.meta import OwnerReference, StringMap
 from kschedx.model.api.pod import Container, PodSpec, PodTemplate
+from kschedx.model.api.struct import Struct
 
 
 def init_containers_with_same_resources(spec: PodSpec, container: Container) -> tuple[str, ...]:

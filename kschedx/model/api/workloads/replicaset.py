@@ -9,9 +9,10 @@ Upstream: api/apps/v1, api/core/v1 (v1.35.4).
 
 from typing import ClassVar
 
-from kschedx.model.api.meta import LabelSelector, StringMap, Struct
+from kschedx.model.api.meta import LabelSelector, StringMap
 from kschedx.model.api.numbers import Int32
 from kschedx.model.api.pod import Pod, PodTemplate
+from kschedx.model.api.struct import Struct
 from kschedx.model.api.workloads.revision import Revision
 from kschedx.model.api.workloads.workload import Scalable, Templated, WorkloadCondition
 

@@ -9,10 +9,11 @@ Upstream: api/apps/v1 (v1.35.4).
 
 from typing import ClassVar
 
-from kschedx.model.api.meta import Object, Struct
+from kschedx.model.api.meta import Object
 from kschedx.model.api.numbers import Int32, Int64
 from kschedx.model.api.pod import PodTemplate
 from kschedx.model.api.storage import PersistentVolumeClaimTemplate
+from kschedx.model.api.struct import Struct
 
 
 class Revision(Object, frozen=True, kw_only=True):

@@ -6,8 +6,6 @@ default, which the kinds that differ override. The members that all workloads ha
 `workload.py`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import ClassVar, Self
 

@@ -10,11 +10,12 @@ from collections.abc import Iterator
 from typing import ClassVar, Final, Self
 
 from kschedx.base.record import replace
-from kschedx.model.api.meta import IntOrString, LabelSelector, Object, Struct
+from kschedx.model.api.meta import IntOrString, LabelSelector, Object
 from kschedx.model.api.numbers import Int32, Int64, scaled_value
 from kschedx.model.api.pod import Pod, PodTemplate
 from kschedx.model.api.release import Release
 from kschedx.model.api.storage import PersistentVolumeClaimTemplate
+from kschedx.model.api.struct import Struct
 from kschedx.model.api.validation import InvalidField, RefusalAdvice
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.api.workloads.strategy import ON_DELETE, RECREATE, ROLLING_UPDATE, validate_type

@@ -11,25 +11,17 @@ These classes provide what can be read from the object itself. How a kind behave
 `replay/simulate/controllers/controller.py`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from typing import Any, ClassVar, Final, NamedTuple, Self
 
 from kschedx.base.record import replace
-from kschedx.model.api.meta import (
-    Condition,
-    LabelSelector,
-    Object,
-    OwnerReference,
-    Struct,
-    with_facts,
-)
+from kschedx.model.api.meta import Condition, LabelSelector, Object, OwnerReference, with_facts
 from kschedx.model.api.numbers import Int64
 from kschedx.model.api.pod import Pod, PodTemplate
 from kschedx.model.api.release import Release
 from kschedx.model.api.selectors import SelectorError, parse_label_selector
 from kschedx.model.api.storage import PersistentVolumeClaimTemplate
+from kschedx.model.api.struct import Struct
 from kschedx.model.api.validation import InvalidField
 from kschedx.model.api.workloads.kruise import IN_PLACE_ONLY, validate_in_place_only
 from kschedx.model.api.workloads.named_pod import NamedPod

@@ -21,7 +21,7 @@ from kschedx.model.snapshot.kinds import BY_TYPE, WORKLOADS_BY_NAME
 from kschedx.model.snapshot.snapshot import Snapshot
 
 NO_SERVICE_ACCOUNT: Final = "service-account-missing"
-KINDS_BY_REFUSAL_CODE: Final[Mapping[str, type[Object]]] = {
+KINDS_BY_REFUSAL_CODE: Final[Mapping[str, type[Object]]] = frozendict() | {
     "priority-class-missing": PriorityClass,
     "runtime-class-missing": RuntimeClass,
     NO_SERVICE_ACCOUNT: ServiceAccount,

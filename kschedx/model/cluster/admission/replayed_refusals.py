@@ -16,7 +16,7 @@ from kschedx.model.cluster.admission.pod_creation import creation_refusals
 from kschedx.model.cluster.mutations.new_pod import next_pod_of
 from kschedx.model.snapshot.admission.admit import Admission
 
-_SERVER_MESSAGES: Final = {
+_SERVER_MESSAGES: Final = frozendict() | {
     "pod-security-violated": r"violates PodSecurity",
     "limit-range-violated": r"(maximum|minimum) \S+ usage per|limit to request ratio",
     "resources-invalid": r"resources\.(requests|limits)\S*: (Invalid|Required) value",

@@ -61,7 +61,7 @@ NEEDS_SCOPED_QUOTA: Final = (
 """The template of the reason if `lacks_scoped_quota` holds, in place of `RefusalKind.cause`."""
 _MISSING = "{it} does not exist"
 _DENIES = "{it} denies {them}"
-REFUSAL_KINDS: Final = {
+REFUSAL_KINDS: Final = frozendict() | {
     WEBHOOK_FAILS: RefusalKind(
         Meaning.WEBHOOK_FAILED, "admission webhook", "the call to {it} fails", "an"
     ),
@@ -283,10 +283,13 @@ def _quota_still_refuses(
     return False
 
 
-_PERMANENT_CHECKS: Final[Mapping[str, Callable[[ReportedMessage, str, Snapshot], bool | None]]] = {
-    WEBHOOK_FAILS: _webhook_still_fails,
-    "pod-security-violated": _pod_security_still_refuses,
-    "limit-range-violated": _limit_range_still_refuses,
-    "quota-exceeded": _quota_still_refuses,
-}
+_PERMANENT_CHECKS: Final[Mapping[str, Callable[[ReportedMessage, str, Snapshot], bool | None]]] = (
+    frozendict()
+    | {
+        WEBHOOK_FAILS: _webhook_still_fails,
+        "pod-security-violated": _pod_security_still_refuses,
+        "limit-range-violated": _limit_range_still_refuses,
+        "quota-exceeded": _quota_still_refuses,
+    }
+)
 """For each code of a refusal, the function that tells whether its cause still exists."""

@@ -21,7 +21,7 @@ from kschedx.model.snapshot.admission.pod_security import ENFORCE_LABEL
 from kschedx.model.snapshot.managed_fields import writes_in
 from kschedx.model.snapshot.snapshot import Original, Snapshot
 
-_LIMITING_FIELDS: Final[Mapping[type[Object], str]] = {
+_LIMITING_FIELDS: Final[Mapping[type[Object], str]] = frozendict() | {
     ResourceQuota: "spec.hard",
     LimitRange: "spec.limits",
     Namespace: f"metadata.labels.{ENFORCE_LABEL}",

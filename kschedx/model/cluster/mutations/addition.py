@@ -6,6 +6,7 @@ can say "new pods get istio-proxy with 500m cpu, from Istio".
 """
 
 from collections.abc import Iterable, Iterator, Sequence
+from typing import cast
 
 from kschedx.base.record import replace
 from kschedx.base.words import join_few_names
@@ -18,7 +19,7 @@ from kschedx.model.cluster.workloads.template_differences import placement_rules
 
 def additions_of(pod: Pod) -> tuple[Addition, ...]:
     """Return what admission has added to a simulated pod. A pod of the cluster has no such list."""
-    return pod.metadata.facts.additions
+    return cast("tuple[Addition, ...]", pod.metadata.facts.additions)
 
 
 def without_additions(pod: Pod, additions: Sequence[Addition]) -> Pod:

@@ -9,8 +9,6 @@ util/daemonset_util.go AddOrUpdateDaemonPodTolerations (v1.35.4).
 Differences: none.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from collections.abc import Set as AbstractSet
 from typing import Final, Self

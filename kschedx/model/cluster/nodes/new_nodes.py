@@ -5,12 +5,10 @@ must not inherit what is specific to the original, such as its hostname label, i
 temporary taints. The parameter `like` always stands for the original node.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Iterator
 from functools import lru_cache
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.overlay import Grouping
@@ -22,10 +20,7 @@ from kschedx.model.cluster.scheduling.placement import BETA_REGION, BETA_ZONE, R
 from kschedx.model.ecosystem.storage_drivers import PER_NODE_SUFFIXES
 from kschedx.model.ecosystem.taints import STARTUP_SUFFIXES, TEMPORARY
 from kschedx.model.snapshot.snapshot import Snapshot
-
-if TYPE_CHECKING:
-    from kschedx.model.api.devices import ResourceSlice
-
+lazy from kschedx.model.api.devices import ResourceSlice
 
 _NOT_READY: Final = f"{TAINT_PREFIX}not-ready"
 _LOCATION_LABELS: Final = (ZONE, REGION, BETA_ZONE, BETA_REGION)

@@ -30,7 +30,11 @@ JsonObject = dict[str, Any]
 """A pod spec, or a part of one, as in JSON."""
 
 PREFERRED: Final = "preferredDuringSchedulingIgnoredDuringExecution"
-_MERGE_KEYS: Final = {CONTAINERS: "name", INIT_CONTAINERS: "name", SPREAD: "topologyKey"}
+_MERGE_KEYS: Final = frozendict() | {
+    CONTAINERS: "name",
+    INIT_CONTAINERS: "name",
+    SPREAD: "topologyKey",
+}
 """The lists that a strategic merge patch merges item by item, each with the identifying key."""
 
 

@@ -6,8 +6,6 @@ path with a placeholder: "nodeSets[NAME].count". A `ResourcePart` replaces the p
 own position, and so reads `spec.nodeSets.1.count`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from typing import Any, Final
 

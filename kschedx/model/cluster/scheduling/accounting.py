@@ -439,7 +439,10 @@ def pod_limits(pod: Pod, accounting: Accounting) -> dict[str, int]:
     return total
 
 
-SCORING_DEFAULTS: Final[Amounts] = {CPU: DEFAULT_MILLI_CPU, MEMORY: DEFAULT_MEMORY * 1000}
+SCORING_DEFAULTS: Final[Amounts] = frozendict() | {
+    CPU: DEFAULT_MILLI_CPU,
+    MEMORY: DEFAULT_MEMORY * 1000,
+}
 """The requests that scoring assumes for a container without any, in thousandths."""
 
 _MAX_CACHED_SHAPES: Final = 16384

@@ -9,8 +9,6 @@ pkg/scheduler/framework/types.go, PodInfo.Update (v1.35.4).
 Differences: none.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from functools import lru_cache
 from typing import Final

@@ -9,19 +9,14 @@ Differences: the controller acts instantly. When a pod is gone, its claims are d
 deleted.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
-from typing import TYPE_CHECKING
 
 from kschedx.base.record import replace
 from kschedx.model.api.meta import ObjectMeta, OwnerReference
 from kschedx.model.api.optional import RESOURCE_CLAIM, RESOURCE_CLAIM_TEMPLATE
 from kschedx.model.api.pod import Pod, PodResourceClaim, PodResourceClaimStatus
 from kschedx.model.snapshot.snapshot import Snapshot
-
-if TYPE_CHECKING:
-    from kschedx.model.api.devices import ResourceClaim
+lazy from kschedx.model.api.devices import ResourceClaim
 
 
 def device_claim_name(pod: Pod, entry: PodResourceClaim) -> str | None:

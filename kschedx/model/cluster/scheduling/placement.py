@@ -33,7 +33,7 @@ ZONE: Final = "topology.kubernetes.io/zone"
 REGION: Final = "topology.kubernetes.io/region"
 BETA_ZONE: Final = "failure-domain.beta.kubernetes.io/zone"
 BETA_REGION: Final = "failure-domain.beta.kubernetes.io/region"
-REPLACEMENT_LABELS: Final = {BETA_ZONE: ZONE, BETA_REGION: REGION}
+REPLACEMENT_LABELS: Final = frozendict() | {BETA_ZONE: ZONE, BETA_REGION: REGION}
 """The deprecated topology labels, each with the label that replaces it."""
 ZONE_SEPARATOR: Final = "__"
 """Separator between zone names in the zone label of a volume that spans several zones."""

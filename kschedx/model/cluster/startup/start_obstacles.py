@@ -28,7 +28,10 @@ _MAX_HOST_NAME: Final = 64
 _USUAL_CLUSTER_DOMAIN: Final = "cluster.local"
 EMPTY_DIR_MEDIA: Final = ("Memory", "HugePages")
 """The valid values of `emptyDir.medium`, besides "" and "HugePages-<size>"."""
-_FIELD_BY_VOLUME_MODE: Final = {"Block": "volumeDevices", "Filesystem": "volumeMounts"}
+_FIELD_BY_VOLUME_MODE: Final = frozendict() | {
+    "Block": "volumeDevices",
+    "Filesystem": "volumeMounts",
+}
 """For each volumeMode of a claim, the field in which a container must list the volume."""
 _HOST_PART: Final = r"[a-zA-Z0-9]+(-+[a-zA-Z0-9]+)*"
 _PATH_PART: Final = r"[a-z0-9]+(([._]|__|-+)[a-z0-9]+)*"

@@ -102,7 +102,7 @@ _OPERATOR_DUTY: Final = partial(
 )
 _AGENT_DUTY: Final = partial(Duty, seconds=AGENT_SECONDS, per_node=True)
 
-DUTIES: Final[Mapping[NeedKind, Duty]] = {
+DUTIES: Final[Mapping[NeedKind, Duty]] = frozendict() | {
     NeedKind.DECISION: _SCHEDULER_DUTY(
         "it waits for the scheduler {}", task="try the pod", seconds=SCHEDULER_SECONDS
     ),

@@ -68,7 +68,7 @@ _CODES_WITHOUT_AUTOSCALER: Final = {"nodes-not-read", "fields-not-read"}
 """The codes of the diagnoses with which an answer says nothing about the autoscaler."""
 _VARYING_PARTS: Final = lazy_compile(r"(?:-[0-9a-f]{4}){3}-|-[a-z0-9]{5}\b|[0-9a-f]{8,}|\d+")
 """Matches what differs between repetitions of one message: ids, numbers and the ends of names."""
-_REDUNDANT_MEANINGS: Final = {
+_REDUNDANT_MEANINGS: Final = frozendict() | {
     "class-missing": Meaning.MISSING_CLASS,
     "no-default-class": Meaning.NO_CLASS,
     "volume-elsewhere": Meaning.ATTACHED_ELSEWHERE,

@@ -8,8 +8,6 @@ IsMultiAttachAllowed, pkg/volume/csi/csi_plugin.go CanAttach (v1.35.4).
 Differences: only volumes that have a PersistentVolumeClaim are considered. FlexVolumes are ignored.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping
 from itertools import islice
 from typing import Final

@@ -6,8 +6,6 @@ if this pod were evicted?", so the methods `with_...` and `without_...` return a
 The new view shares the unchanged nodes and the caches that are still valid.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, Mapping
 from collections.abc import Set as AbstractSet
 from functools import cached_property

@@ -6,8 +6,6 @@ host ports of its pods. Each value is computed on first use. To simulate that a 
 whole units such as bytes.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterable
 from functools import cached_property

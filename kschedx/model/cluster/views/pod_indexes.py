@@ -6,8 +6,6 @@ time, so each index can be updated from the previous one. An update returns a ne
 the old one unchanged.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from collections.abc import Set as AbstractSet
 from itertools import filterfalse

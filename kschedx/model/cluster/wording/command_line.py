@@ -14,7 +14,7 @@ from kschedx.base.lazy_regex import lazy_compile
 from kschedx.model.ecosystem.clients import MANAGEMENT_CONTEXT, OPTION_NAMES
 from kschedx.model.snapshot.unknown_fields import is_unknown_name
 
-_SUBCOMMAND_WORDS: Final = {"kubectl": 0, "helm": 0, "kschedx": 1, "vcctl": 2}
+_SUBCOMMAND_WORDS: Final = frozendict() | {"kubectl": 0, "helm": 0, "kschedx": 1, "vcctl": 2}
 """The programs that talk to the cluster, with the number of words that precede their options."""
 _UNKNOWN_CLUSTER: Final = "--kubeconfig=KUBECONFIG_OF_THIS_CLUSTER"
 """A placeholder for a program that lacks one of the options that select the cluster.

@@ -17,9 +17,9 @@ from kschedx.model.cluster.workloads.ownership import Owner
 from kschedx.model.cluster.workloads.pod_workload import top_workload, workload_kind_and_name
 from kschedx.model.snapshot.snapshot import Snapshot
 
-_KINDS: Final = {"Job.batch.volcano.sh": "Volcano Job"}
+_KINDS: Final = frozendict() | {"Job.batch.volcano.sh": "Volcano Job"}
 """Readable names for the kinds whose full name includes an API group."""
-_TOPOLOGY_WORDS: Final = {
+_TOPOLOGY_WORDS: Final = frozendict() | {
     "kubernetes.io/hostname": "node",
     "topology.kubernetes.io/zone": "zone",
     "failure-domain.beta.kubernetes.io/zone": "zone",

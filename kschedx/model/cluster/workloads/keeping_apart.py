@@ -18,7 +18,7 @@ from kschedx.model.ecosystem.scheduler_advice import (
     SPREAD_REASON,
 )
 
-_REASON_BY_KIND: Final = {
+_REASON_BY_KIND: Final = frozendict() | {
     RuleKind.ANTI_AFFINITY: ANTI_AFFINITY_REASON,
     RuleKind.HOST_PORT: re.escape(PORT_CONFLICT_REASON),
     RuleKind.SPREAD: SPREAD_REASON,

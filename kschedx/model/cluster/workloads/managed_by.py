@@ -35,6 +35,8 @@ from kschedx.model.ecosystem.drift import (
 from kschedx.model.ecosystem.tool_options import FLUX_MERGE
 from kschedx.model.snapshot.admission.field_owners import applying_tool
 from kschedx.model.snapshot.snapshot import Snapshot
+lazy from kschedx.model.snapshot.admission.field_owners import deployer_of, field_owners
+lazy from kschedx.model.snapshot.admission.object_options import ObjectOptions
 
 
 class ManagedBy(Record):
@@ -76,9 +78,6 @@ def managed_by(item: Object, snapshot: Snapshot, *, only: str = "") -> ManagedBy
     `only` is "add" if the patch in question only sets fields that the object lacks, and "remove" if
     it only removes fields.
     """
-    from kschedx.model.snapshot.admission.field_owners import deployer_of, field_owners
-    from kschedx.model.snapshot.admission.object_options import ObjectOptions
-
     deployer = deployer_of(item, snapshot)
     tool = applying_tool(deployer)
     # Kubernetes' add-on manager keeps applying the objects with this label.

@@ -13,8 +13,6 @@ pkg/controller/statefulset/stateful_set_utils.go getParentNameAndOrdinal (v1.35.
 Differences: a controller is recognized by its group, kind and name, its uid is ignored.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Mapping, Sequence
 from functools import lru_cache
@@ -43,11 +41,14 @@ from kschedx.model.snapshot.kinds import (
 )
 from kschedx.model.snapshot.snapshot import Snapshot, in_namespace
 
-_TEMPLATED_KINDS_BY_NAME: Final = {
+_TEMPLATED_KINDS_BY_NAME: Final = frozendict() | {
     kind.kind_name: kind for kind in WORKLOADS if issubclass(kind, Templated)
 }
-_POD_OWNERS_BY_NAME: Final = {kind.kind_name: kind for kind in POD_OWNERS}
-_KINDS_BY_HASH_LABEL: Final = {TEMPLATE_HASH_LABEL: "Deployment", ROLLOUT_HASH_LABEL: "Rollout"}
+_POD_OWNERS_BY_NAME: Final = frozendict() | {kind.kind_name: kind for kind in POD_OWNERS}
+_KINDS_BY_HASH_LABEL: Final = frozendict() | {
+    TEMPLATE_HASH_LABEL: "Deployment",
+    ROLLOUT_HASH_LABEL: "Rollout",
+}
 """The labels that hold the hash of a ReplicaSet, each with the kind of workload that sets it."""
 _KINDS_WITH_NAME_LABEL: Final = tuple(
     kind for kind in _TEMPLATED_KINDS_BY_NAME.values() if kind.name_label

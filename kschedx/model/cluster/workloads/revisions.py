@@ -64,7 +64,7 @@ _IGNORED_PATHS: Final = lazy_compile(
     r"template-hash$|revision-hash$|restartedAt$|creationTimestamp|^\$patch|^serviceAccount$"
 )
 """Matches the paths that comparisons skip, such as the hash labels that controllers add."""
-_REFERENCES: Final = {
+_REFERENCES: Final = frozendict() | {
     "Secret": lazy_compile(r"(secretName|(secret(Key)?Ref|secret|imagePullSecrets\[\d+\])\.name)$"),
     "ConfigMap": lazy_compile(r"configMap((Key)?Ref)?\.name$"),
     "key": lazy_compile(r"KeyRef\.key$"),

@@ -21,7 +21,7 @@ from kschedx.model.cluster.workloads.ownership import pods_of
 from kschedx.model.cluster.workloads.use import use_of
 from kschedx.model.snapshot.snapshot import Snapshot
 
-_NAME_PATHS: Final = {
+_NAME_PATHS: Final = frozendict() | {
     "resource": "name",
     "containerResource": "name",
     "pods": "metric.name",

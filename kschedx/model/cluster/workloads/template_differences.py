@@ -22,7 +22,7 @@ from kschedx.model.ecosystem.schedulers import DEFAULT_NAME
 from kschedx.model.snapshot.snapshot import Snapshot
 
 NODE_RULES: Final = (RuleKind.NODE_SELECTOR, RuleKind.NODE_AFFINITY)
-_NAME_RULE_FIELDS: Final = {
+_NAME_RULE_FIELDS: Final = frozendict() | {
     kind: spec_field.attribute
     for spec_field in fields_with(Trait.WEBHOOKS_REPLACE)
     for kind in spec_field.rules

@@ -43,7 +43,7 @@ _NOT_FOR_CONNECTIONS: Final = lazy_compile(
     re.IGNORECASE,
 )
 """Matches the names of variables and options that list hosts to which nothing connects."""
-_DEFAULT_PORTS: Final = {
+_DEFAULT_PORTS: Final = frozendict() | {
     "amqp": 5672,
     "http": 80,
     "https": 443,

@@ -13,8 +13,6 @@ is added. A pod keeps the status, node and priority in its manifest. An object w
 comes from an API server and is not changed.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import cached_property, partial
 from typing import Any, Final
@@ -39,7 +37,7 @@ from kschedx.model.api.storage import PersistentVolumeClaim, StorageClass
 from kschedx.model.snapshot.admission.defaults import pod_defaults, with_pod_level_requests
 from kschedx.model.snapshot.snapshot import Snapshot
 
-_CONDITION_TAINTS: Final[Mapping[tuple[str, str], tuple[str, tuple[str, ...]]]] = {
+_CONDITION_TAINTS: Final[Mapping[tuple[str, str], tuple[str, tuple[str, ...]]]] = frozendict() | {
     ("Ready", "False"): ("not-ready", (NO_SCHEDULE, NO_EXECUTE)),
     ("Ready", "Unknown"): ("unreachable", (NO_SCHEDULE, NO_EXECUTE)),
     ("MemoryPressure", "True"): ("memory-pressure", (NO_SCHEDULE,)),

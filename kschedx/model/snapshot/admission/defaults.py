@@ -12,8 +12,6 @@ where they are counted.
 An object that needs no default is returned as it is, so a large snapshot is not copied.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Mapping
 from functools import partial
@@ -25,7 +23,7 @@ from kschedx.base.caching import cached_for_last, cached_for_recent
 from kschedx.base.overlay import Findings
 from kschedx.base.record import replace
 from kschedx.model.api.core import Namespace
-from kschedx.model.api.meta import Object, Struct
+from kschedx.model.api.meta import Object
 from kschedx.model.api.node import Node
 from kschedx.model.api.pod import (
     Container,
@@ -48,6 +46,7 @@ from kschedx.model.api.storage import (
     PersistentVolumeClaimTemplate,
     StorageClass,
 )
+from kschedx.model.api.struct import Struct
 from kschedx.model.api.workloads.advanced_statefulset import AdvancedStatefulSet
 from kschedx.model.api.workloads.cloneset import CloneSet
 from kschedx.model.api.workloads.daemonset import DaemonSet, RollingUpdateDaemonSet
@@ -475,7 +474,7 @@ def _limit_item_defaults(limit: LimitRangeItem) -> LimitRangeItem:
     return _set(limit, default=default, default_request=request)
 
 
-_RULES: Final[Mapping[type[Object], Callable[[Any, Release], Any]]] = {
+_RULES: Final[Mapping[type[Object], Callable[[Any, Release], Any]]] = frozendict() | {
     Pod: pod_defaults,
     **dict.fromkeys((AdvancedStatefulSet, CloneSet, LeaderWorkerSet), _custom_workload_defaults),
     ReplicationController: _replication_controller_defaults,

@@ -18,9 +18,10 @@ import msgspec
 
 from kschedx.base.record import replace
 from kschedx.model.api.json_patch import as_document
-from kschedx.model.api.meta import Object, Struct, with_facts
+from kschedx.model.api.meta import Object, with_facts
 from kschedx.model.api.saved_facts import FieldOwners
 from kschedx.model.api.schema import schema_of
+from kschedx.model.api.struct import Struct
 from kschedx.model.ecosystem.deploy_tools import (
     DEPLOY_TOOLS,
     EKS_MANAGER,

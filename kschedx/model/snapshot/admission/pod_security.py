@@ -32,7 +32,7 @@ The place is "" for the pod itself, or a container's path such as "/containers/0
 """
 
 ENFORCE_LABEL: Final = "pod-security.kubernetes.io/enforce"
-_TEMPLATE_PATHS: Final = {
+_TEMPLATE_PATHS: Final = frozendict() | {
     CronJob: "spec.jobTemplate.spec.template",
     ControllerRevision: "data.spec.template",
 }
@@ -98,7 +98,7 @@ _CAPABILITIES: Final = (
 _VOLUMES: Final = (
     "name|configMap|csi|downwardAPI|emptyDir|ephemeral|image|persistentVolumeClaim|projected|secret"
 )
-_SYSCTLS: Final = {
+_SYSCTLS: Final = frozendict() | {
     27: "ip_local_port_range|tcp_syncookies|ping_group_range|ip_unprivileged_port_start",
     29: "ip_local_reserved_ports",
     32: "tcp_keepalive_(time|intvl|probes)|tcp_fin_timeout",

@@ -23,7 +23,7 @@ from kschedx.model.snapshot.snapshot import Snapshot
 CONFIG_KINDS: Final = ("ConfigMap", "Secret")
 DATA_FIELDS: Final = ("data", "stringData", "binaryData")
 """The fields that hold the keys and values of a ConfigMap or Secret."""
-CONFIG_POINTERS: Final = {
+CONFIG_POINTERS: Final = frozendict() | {
     "Secret": r"secretName|(secret(Key)?Ref|secret|imagePullSecrets/\d+)/name",
     "ConfigMap": r"configMap((Key)?Ref)?/name",
     "key": r"\w+KeyRef/key",
@@ -35,7 +35,7 @@ _DRIVER_SECRET_PATHS: Final = (
     *(f"{name}.secretRef" for name in ("cephfs", "cinder", "flexVolume", "iscsi", "rbd")),
 )
 """The paths in a volume at which storage drivers refer to a Secret with their credentials."""
-_ENV_REFERENCE_PATHS: Final = {"env": "valueFrom.{}KeyRef", "envFrom": "{}Ref"}
+_ENV_REFERENCE_PATHS: Final = frozendict() | {"env": "valueFrom.{}KeyRef", "envFrom": "{}Ref"}
 """The path of the reference in an entry of each list. {} stands for "configMap" or "secret"."""
 
 

@@ -29,7 +29,7 @@ _VARIABLE: Final = r"\$\$|\$\(([^)]*)\)"
 """Matches a reference such as $(POD_NAME) and captures the name, or matches the escape $$."""
 _SERVICE_VARIABLE: Final = r".*_(SERVICE_HOST|PORT)(_.*)?"
 """Matches the names of the variables that a kubelet adds for Services."""
-_SUFFIX_LENGTHS: Final = {
+_SUFFIX_LENGTHS: Final = frozendict() | {
     "CronJob": (15, 15),
     "DaemonSet": (6, 6),
     "Deployment": (13, 17),

@@ -39,6 +39,7 @@ from kschedx.model.snapshot.admission.requirements import requirements_in, requi
 from kschedx.model.snapshot.admission.start_settings import start_settings_in, start_settings_of
 from kschedx.model.snapshot.kinds import KINDS_WITH_FULL_TEMPLATE
 from kschedx.model.snapshot.snapshot import Snapshot
+lazy from kschedx.model.snapshot.admission.references import references_to_save
 
 
 class UnreadFields(Record):
@@ -223,9 +224,6 @@ def with_unread_fields_saved(saved: Snapshot, source: Snapshot) -> Snapshot:
     `saved` is the reduced snapshot that will be written to a file, and `source` is the snapshot
     that it was made from.
     """
-    # Imported here, because only the saving of a snapshot needs it.
-    from kschedx.model.snapshot.admission.references import references_to_save
-
     changed: list[Object] = []
     kinds: tuple[type[Object], ...] = (*KINDS_WITH_FULL_TEMPLATE, ReplicationController)
     for kind in kinds:

@@ -8,6 +8,7 @@ saved fields and their digests are.
 
 from collections.abc import Iterable
 from typing import Any, Final
+lazy import hashlib
 
 import msgspec
 
@@ -35,8 +36,6 @@ def digest_of_unsaved_fields(
     `spec` is the spec of a workload of this kind, or of one of its revisions, as plain JSON values.
     `ignored_annotations` are the keys of those that a controller has added to a revision.
     """
-    import hashlib  # it loads OpenSSL, which most commands do not need
-
     templates = [value_at(spec, ".".join(path)) or {} for path in workload.template_paths]
     if not any(value_at(template, "spec") for template in templates):
         return None

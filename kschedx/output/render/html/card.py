@@ -23,8 +23,8 @@ _DETAIL_CLASS: Final = "detail"
 """The CSS class of elements that are shown only if "Show details" is ticked."""
 _SHORT_CLASS: Final = "short"
 """The CSS class of summaries that are shown only if "Show details" is not ticked."""
-_DIFF_CLASSES: Final = {"+": "added", "-": "removed"}
-_LABEL_CLASSES: Final = {Label.HARM: "waits", Label.UNSURE: "waits"}
+_DIFF_CLASSES: Final = frozendict() | {"+": "added", "-": "removed"}
+_LABEL_CLASSES: Final = frozendict() | {Label.HARM: "waits", Label.UNSURE: "waits"}
 """The labels that are highlighted. "waits" is the CSS class of the warning colour."""
 
 

@@ -109,7 +109,7 @@ def draw_lanes(
     )
 
 
-_STATES: Final = {
+_STATES: Final = frozendict() | {
     "running": "running",
     "stopping": "stopping",
     "starting": "starting",
@@ -118,7 +118,7 @@ _STATES: Final = {
     "stuck": "stuck",
 }
 """The states of a pod, which are also CSS classes, each with its name in the legend."""
-_STUCK_LABELS: Final = {
+_STUCK_LABELS: Final = frozendict() | {
     "pending": "stays Pending",
     "starting": "never becomes Ready",
     "stopping": "stays on the node",

@@ -6,8 +6,6 @@ input is the `Explanation` of the pod as it is, or an `AlsoBlocked`, which is th
 once an earlier problem, such as an unbound claim, is fixed.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from typing import Final
 

@@ -11,7 +11,7 @@ from kschedx.model.cluster.clock import format_duration, format_time
 from kschedx.output.render.html.lanes import LanePeriod, PeriodCollector, draw_lanes
 from kschedx.output.render.html.markup import Markup
 
-_STATE_IN_DRAIN: Final = {
+_STATE_IN_DRAIN: Final = frozendict() | {
     "evicted": "stopping",
     "refused": "stopping",
     "pending": "pending",
@@ -20,7 +20,7 @@ _STATE_IN_DRAIN: Final = {
     "volume-in-use": "starting",
 }
 """For each type of event, the state in which the timeline draws the pod from then on."""
-_STATE_IN_ROLLOUT: Final = {
+_STATE_IN_ROLLOUT: Final = frozendict() | {
     "deleted": "stopping",
     "created": "pending",
     "arrived": "pending",

@@ -39,8 +39,8 @@ _SHORTENED_FIX_LABELS: Final = (Label.RESULT, Label.LASTS, Label.HARM, Label.UNS
 _BAR_WIDTH: Final = 20
 _MIN_WRAPPED_WIDTH: Final = 16
 """The narrowest that the last column of a table may be if its text has to wrap."""
-_DIFF_STYLES: Final = {"+": "added", "-": "removed"}
-_LABEL_STYLES: Final = {Label.HARM: "waits", Label.UNSURE: "waits"}
+_DIFF_STYLES: Final = frozendict() | {"+": "added", "-": "removed"}
+_LABEL_STYLES: Final = frozendict() | {Label.HARM: "waits", Label.UNSURE: "waits"}
 """The labels that are highlighted. "waits" is the style of warnings."""
 _SELECTOR_OPTIONS: Final = ("-n", "--namespace", "-l", "--selector")
 """The options with a value that select several objects. A command for one object omits them."""

@@ -5,7 +5,7 @@ from typing import Final
 from kschedx.changes.verdicts.change_list import HEADINGS, ChangeTable
 from kschedx.output.render.text.page import Page
 
-_STYLES: Final = {"+": "added", "-": "removed"}
+_STYLES: Final = frozendict() | {"+": "added", "-": "removed"}
 _INDENT: Final = 2
 _GAP: Final = "  "
 

@@ -7,8 +7,6 @@ which has the facts and the fixes. Notes and a summary end the output.
 The "gutter" is the width of the column of line numbers, to the left of a manifest excerpt.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from typing import Final
 

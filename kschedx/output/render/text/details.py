@@ -1,7 +1,10 @@
 """Lays out the details of a card for the terminal, whichever report they are about."""
 
 from collections.abc import Iterable, Sequence
-from typing import TYPE_CHECKING, assert_never
+from typing import assert_never
+
+lazy from rich.table import Table as RichTable
+lazy from rich.text import Text
 
 from kschedx.base.record import replace
 from kschedx.output.render.text.card import render_card, write_card, write_what_to_do
@@ -20,10 +23,7 @@ from kschedx.output.reports.cards.card import (
     Timeline,
     WhatToDo,
 )
-
-if TYPE_CHECKING:  # a short answer without colours does not load them
-    from rich.table import Table as RichTable
-    from rich.text import Text
+lazy from kschedx.output.render.text.drawings import draw
 
 
 def render_with_details(card: Card, details: Iterable[Section], style: Style) -> str:
@@ -80,9 +80,6 @@ def _write_block(page: Page, block: Block) -> None:
         case Timeline():
             _write_timeline(page, block)
         case Drawing():
-            # Imported late, because only `why` has drawings.
-            from kschedx.output.render.text.drawings import draw
-
             draw(page, block)
         case WhatToDo():
             write_what_to_do(page, block)
@@ -157,6 +154,4 @@ def _write_timeline(page: Page, timeline: Timeline) -> None:
 
 
 def _styled(text: str, style: str) -> Text:
-    from rich.text import Text
-
     return Text(text, style=style)

@@ -7,26 +7,26 @@ is needed, because a short answer without colours starts faster without it.
 `Style` holds the settings of the whole output, while a string named `style` is a key of `THEME`.
 """
 
-from __future__ import annotations
-
 import io
 import textwrap
 from collections.abc import Iterable, Mapping, Sequence
 from functools import cached_property
-from typing import TYPE_CHECKING, Final
+from typing import Final
+
+lazy from rich.cells import cell_len
+lazy from rich.console import Console, RenderableType
+lazy from rich.measure import Measurement, measure_renderables
+lazy from rich.padding import Padding
+lazy from rich.table import Column, Table
+lazy from rich.text import Text
+lazy from rich.theme import Theme
 
 from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.record import Record, field
 from kschedx.base.words import Paragraph, format_count
 from kschedx.output.reports.report import PodReport, Report
 
-if TYPE_CHECKING:  # a short answer without colours does not load them
-    from rich.console import Console, RenderableType
-    from rich.measure import Measurement
-    from rich.table import Column, Table
-    from rich.text import Text
-
-THEME: Final = {
+THEME: Final = frozendict() | {
     "headline": "bold",
     "wrong": "bold red",
     "right": "bold green",
@@ -94,9 +94,6 @@ class Page:
 
     @cached_property
     def _console(self) -> Console:
-        from rich.console import Console
-        from rich.theme import Theme
-
         return Console(
             file=self._file,
             width=self.width,
@@ -151,8 +148,6 @@ class Page:
         return True
 
     def _measure_column(self, column: Column) -> Measurement:
-        from rich.measure import measure_renderables
-
         options = self._console.options.update(max_width=_UNLIMITED_WIDTH)
         size = measure_renderables(self._console, options, [column.header, *column.cells])
         return size.with_minimum(size.maximum) if column.no_wrap else size
@@ -170,9 +165,6 @@ class Page:
 
     def write(self, content: RenderableType, *, indent: int = 0) -> None:
         """Write text or a table. A table wraps only at spaces, so that no name is broken."""
-        from rich.padding import Padding
-        from rich.table import Table
-
         if isinstance(content, Table) and not self._size_columns(content, indent=indent):
             self._write_stacked(content, indent=indent)
             return
@@ -180,8 +172,6 @@ class Page:
 
     def _shorten_cells(self, rows: Table) -> None:
         """Remove the DNS suffix from the node names in the table's cells, in place."""
-        from rich.text import Text
-
         for cells in (column._cells for column in rows.columns):  # rich has no public setter
             for number, cell in enumerate(cells):
                 if (short := self.shorten_node_names(str(cell))) != str(cell):
@@ -190,8 +180,6 @@ class Page:
     def write_unwrapped(self, line: Text | str, *, indent: int, style: str = "") -> None:
         """Write a line without wrapping it, so that a command can be copied."""
         if self.style.colour:
-            from rich.text import Text
-
             self._console.print(Text(" " * indent).append(line, style or None), soft_wrap=True)
         else:
             self._file.write(f"{' ' * indent}{line}\n".expandtabs())
@@ -199,8 +187,6 @@ class Page:
     def write_parts(self, *parts: tuple[str, str], indent: int) -> None:
         """Write one line without wrapping it, from pairs of a text and its style."""
         if self.style.colour:
-            from rich.text import Text
-
             self.write_unwrapped(Text.assemble(*parts), indent=indent)
         else:
             self.write_unwrapped("".join(text for text, _ in parts), indent=indent)
@@ -256,8 +242,6 @@ class Page:
 
     def paragraphs(self, items: Iterable[Paragraph]) -> None:
         """Write (heading, text) pairs in two columns. A repeated heading is shown only once."""
-        from rich.text import Text
-
         grid = new_grid()
         grid.add_column(no_wrap=True)
         grid.add_column(overflow="fold")
@@ -287,15 +271,11 @@ class Page:
 
 def new_grid() -> Table:
     """Create a table without headers or borders, which only aligns its columns."""
-    from rich.table import Table
-
     return Table.grid(padding=(0, 2, 0, 0))
 
 
 def new_table(columns: Sequence[str], *, right: Sequence[str] = ()) -> Table:
     """Create a table without borders. The columns in `right` are right-aligned."""
-    from rich.table import Table
-
     rows = Table(
         box=None, pad_edge=False, padding=(0, 2, 0, 0), header_style="quiet", show_edge=False
     )
@@ -327,8 +307,6 @@ def display_width(text: str) -> int:
     """Return the width of the text on a terminal, without loading rich for plain ASCII."""
     if text.isascii() and text.isprintable():
         return len(text)
-    from rich.cells import cell_len
-
     return cell_len(text)
 
 

@@ -4,6 +4,8 @@ from kschedx.output.render.text.card import render_card
 from kschedx.output.render.text.page import Style
 from kschedx.output.reports.cards.why import why_card
 from kschedx.output.reports.why import WhyReport
+lazy from kschedx.output.render.text.details import write_sections
+lazy from kschedx.output.reports.cards.why_details import asked_node_details, why_details
 
 
 def render_why(report: WhyReport, style: Style) -> str:
@@ -17,9 +19,5 @@ def render_why(report: WhyReport, style: Style) -> str:
     )
     if not (style.details or has_node_results):
         return render_card(card, style)
-    # Imported late, so that a short answer starts fast.
-    from kschedx.output.render.text.details import write_sections
-    from kschedx.output.reports.cards.why_details import asked_node_details, why_details
-
     details = why_details(report) if style.details else asked_node_details(report)
     return render_card(card, style, lambda page: write_sections(page, details))

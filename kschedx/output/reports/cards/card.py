@@ -8,9 +8,11 @@ The "details" follow the card with --details, on a page and for an AI agent. The
 blocks, such as paragraphs, bullets, tables and timelines. A format only lays them out.
 """
 
+from __future__ import annotations
+
 import enum
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from typing import TYPE_CHECKING, ClassVar
+from typing import ClassVar
 
 from kschedx.advice.fix import Fix
 from kschedx.advice.fixes import Fixes
@@ -22,12 +24,11 @@ from kschedx.model.cluster.wording.statements import Origin
 from kschedx.output.reports.victim_table import VictimTable
 from kschedx.rows.effects import EffectTable
 from kschedx.rows.row import Row
-
-if TYPE_CHECKING:  # each answer needs only some of them
-    from kschedx.changes.scenarios.drain.report import DrainEvent, DrainRun
-    from kschedx.changes.scenarios.rollout.report import RolloutRun, TimelineEntry
-    from kschedx.output.reports.also_blocked import AlsoBlocked
-    from kschedx.output.reports.explanation import Explanation
+lazy from kschedx.advice.rules import REASON_BY_RULE
+lazy from kschedx.changes.scenarios.drain.report import DrainEvent, DrainRun
+lazy from kschedx.changes.scenarios.rollout.report import RolloutRun, TimelineEntry
+lazy from kschedx.output.reports.also_blocked import AlsoBlocked
+lazy from kschedx.output.reports.explanation import Explanation
 
 
 class Tone(enum.StrEnum):
@@ -94,9 +95,6 @@ class WhatToDo(Record):
 
     def omitted_fix_sentences(self) -> Iterator[str]:
         """Yield a sentence for each fix that the short answer omits, with the rule behind that."""
-        # Imported late, because an answer without fixes does not need the rules.
-        from kschedx.advice.rules import REASON_BY_RULE
-
         for number, fix in self.shown_fixes(details=True):
             if fix.rule:  # the rule by which only --details shows the fix; empty for the others
                 yield f"Fix {number}. {REASON_BY_RULE[fix.rule]} [{fix.rule}]"

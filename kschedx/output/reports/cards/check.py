@@ -29,8 +29,9 @@ from kschedx.output.reports.cards.card import (
 )
 from kschedx.output.reports.check import CheckReport, Problem
 from kschedx.rows.row import Label
+lazy from kschedx.advice.searches.check_input import fixes_for_unrendered
 
-SEVERITY_TONES: Final = {
+SEVERITY_TONES: Final = frozendict() | {
     Severity.ERROR: Tone.WRONG,
     Severity.WARNING: Tone.WAITS,
     Severity.NOTE: Tone.QUIET,
@@ -134,9 +135,6 @@ def problem_card(problem: Problem) -> Card:
     items = problem.fixes
     # An object has a command if it is input that must be rendered first, such as a Helm chart.
     if commands := [affected.command for affected in problem.objects if affected.command]:
-        # Imported late, because it is slow to load and rarely needed.
-        from kschedx.advice.searches.check_input import fixes_for_unrendered
-
         items = fixes_for_unrendered(commands, problem.fixes)
     fixes = Fixes(items, rejected=problem.rejected_fixes)
     is_note = problem.severity is Severity.NOTE

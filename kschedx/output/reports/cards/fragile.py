@@ -6,8 +6,6 @@ workloads get an entry with the cause and a fix. The others share one line for e
 as "one replica  down for up to 30s: shop/web and shop/api".
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from itertools import groupby
 from operator import attrgetter
@@ -25,7 +23,7 @@ _MAX_NAMES: Final = 6
 """The number of workloads that a shared line names."""
 _MAX_NAMES_IF_DOWN: Final = 12
 """The number of workloads that a shared line names if they go down, or worse."""
-_KEYS_AND_TEMPLATES: Final = {
+_KEYS_AND_TEMPLATES: Final = frozendict() | {
     Fragility.BLOCKS: ("blocks", "{names}"),
     Fragility.STAYS_DOWN: ("stays down", "{names}"),
     Fragility.NO_MAJORITY: ("no majority", "{names}"),

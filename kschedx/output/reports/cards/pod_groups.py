@@ -27,7 +27,7 @@ from kschedx.output.reports.pod_groups import PodGroupReport, QueueReport
 from kschedx.output.reports.queues import QueueRow
 
 _MAX_ENTRIES: Final = 8
-_TONES: Final = {
+_TONES: Final = frozendict() | {
     GroupState.STARTS: Tone.RIGHT,
     GroupState.RUNS: Tone.NEUTRAL,
     GroupState.FINISHED: Tone.NEUTRAL,

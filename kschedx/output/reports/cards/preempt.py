@@ -32,7 +32,7 @@ from kschedx.rows.row import Label, Row, in_label_order
 _MAX_CANDIDATES: Final = 8
 _MAX_CANDIDATE_SENTENCES: Final = 6
 _MAX_VICTIMS: Final = 12
-_PROOF_BY_TOPIC: Final = {
+_PROOF_BY_TOPIC: Final = frozendict() | {
     Topic.NOT_CHECKED: "/unchecked",
     Topic.TRIED: "/tried",
     Topic.NO_HELP: "/notHelpful",

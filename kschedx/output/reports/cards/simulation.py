@@ -11,7 +11,7 @@ from kschedx.changes.verdicts.assessment import Assessment
 from kschedx.changes.verdicts.risk import Verdict
 from kschedx.output.reports.cards.card import Line, Paragraphs, Section, Tone, section
 
-_TONES: Final = {
+_TONES: Final = frozendict() | {
     Verdict.OK: Tone.RIGHT,
     Verdict.CAUTION: Tone.WAITS,
     Verdict.NOT_CHECKED: Tone.WAITS,

@@ -43,7 +43,10 @@ from kschedx.rows.row import Label, Row, in_label_order
 _MAX_ENTRIES: Final = 8
 _MAX_EVENTS: Final = 40
 _MAX_EVENTS_WITH_FIX: Final = 8
-_OUTCOME_TONES: Final = {RolloutOutcome.DEADLOCK: Tone.WRONG, RolloutOutcome.COMPLETES: Tone.RIGHT}
+_OUTCOME_TONES: Final = frozendict() | {
+    RolloutOutcome.DEADLOCK: Tone.WRONG,
+    RolloutOutcome.COMPLETES: Tone.RIGHT,
+}
 
 
 def rollout_card(report: RolloutReport) -> Card:

@@ -31,7 +31,7 @@ AnyExplanation = AdmissionExplanation | Explanation | ExplainedWorkload
 """What a card can be about: a job that waits for Kueue, pods, or a workload itself."""
 MAX_ALSO_REPORTED: Final = 3
 """The number of problems of nearby objects that the card lists under "Also reported"."""
-_TONES: Final = {
+_TONES: Final = frozendict() | {
     Situation.FITS_NOW: Tone.RIGHT,
     Situation.ALREADY_PLACED: Tone.NEUTRAL,
     Situation.FINISHED: Tone.NEUTRAL,

@@ -43,7 +43,7 @@ from kschedx.output.reports.why import WhyReport, workload_details
 
 _MAX_BLOCKER_SENTENCES: Final = 6
 _MAX_SCALE_UP_LINES: Final = 12
-_RULE_TONES: Final = {
+_RULE_TONES: Final = frozendict() | {
     RuleResult.PASSES: Tone.RIGHT,
     RuleResult.REJECTS: Tone.WRONG,
     RuleResult.NOT_CHECKED: Tone.WAITS,

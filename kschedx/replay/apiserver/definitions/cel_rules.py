@@ -27,7 +27,12 @@ from kschedx.replay.apiserver.definitions.structure import (
 from kschedx.replay.apiserver.validation.rules import RuleViolation
 
 NEEDS_STORED: Final = "has a rule that compares it with the stored object, which was not read"
-_ESCAPES: Final = {"__": "__underscores__", ".": "__dot__", "-": "__dash__", "/": "__slash__"}
+_ESCAPES: Final = frozendict() | {
+    "__": "__underscores__",
+    ".": "__dot__",
+    "-": "__dash__",
+    "/": "__slash__",
+}
 _ESCAPED_WORDS: Final = RESERVED_WORDS | {"false", "in", "null", "true"}
 """The names of fields that a rule writes as `__NAME__`."""
 _MAX_MESSAGE_LENGTH: Final = 200

@@ -48,7 +48,7 @@ def _parses(parse: Callable[[str], object], needs: str = "") -> Callable[[str], 
 
 
 _UUID: Final = r"(?i)[0-9a-f]{8}(-?[0-9a-f]{4}){3}-?[0-9a-f]{12}"
-_FORMATS: Final[dict[str, tuple[str, Callable[[str], object]]]] = {
+_FORMATS: Final[frozendict[str, tuple[str, Callable[[str], object]]]] = frozendict() | {
     "byte": ("encoded in base64", is_base64),
     "cidr": ("a network", _parses(lambda text: ipaddress.ip_network(text, strict=False), "/")),
     "date": (
@@ -148,8 +148,8 @@ def schema_violations(value: Value, schema: Value) -> Iterator[tuple[Address, Ru
             yield path, RuleViolation(path, _describe(error, node), error.instance)
 
 
-_BOUNDS: Final = {"min": "at least", "max": "at most"}
-_COUNTED: Final = {"Length": "character", "Items": "item", "Properties": "field"}
+_BOUNDS: Final = frozendict() | {"min": "at least", "max": "at most"}
+_COUNTED: Final = frozendict() | {"Length": "character", "Items": "item", "Properties": "field"}
 
 
 def _describe(error: ValidationError, node: Value) -> str:

@@ -25,6 +25,7 @@ from kschedx.model.snapshot.served_api import (
     needs_definition,
 )
 from kschedx.model.snapshot.snapshot import Original, Snapshot, decode_original
+lazy from kschedx.replay.apiserver.definitions.structure import schema_for
 
 _INSTALL_FIRST: Final = RefusalAdvice(f"Install its {DEFINITION} first")
 
@@ -38,8 +39,6 @@ class Definition(Record, dict=True):
     @cached_property
     def schema(self) -> Schema:
         """The fields of the kind, with their types."""
-        from kschedx.replay.apiserver.definitions.structure import schema_for
-
         return schema_for(self.open_api, is_resource=True)
 
 

@@ -25,9 +25,12 @@ from kschedx.replay.apiserver.objects.documents import containers_in, metadata_o
 from kschedx.replay.apiserver.objects.version import Knowledge, Version
 
 _DUMMY_LABEL_VALUE: Final = "dryrun0000"
-_POD_CREATORS: Final = {"CronJob": ("batch/v1", "Job"), "Deployment": ("apps/v1", "ReplicaSet")}
+_POD_CREATORS: Final = frozendict() | {
+    "CronJob": ("batch/v1", "Job"),
+    "Deployment": ("apps/v1", "ReplicaSet"),
+}
 """For the kinds that do not create pods themselves, the API version and kind that owns the pods."""
-_CONTROLLER_LABELS: Final = {
+_CONTROLLER_LABELS: Final = frozendict() | {
     "DaemonSet": ("controller-revision-hash",),
     "Job": ("job-name", "batch.kubernetes.io/job-name"),
     "ReplicaSet": ("pod-template-hash",),

@@ -36,7 +36,7 @@ _MUTATOR_STEPS: Final = r"Mutating.*"
 """Writes of mutating webhooks and policies, which change an object before it is validated."""
 _POD_AND_CLAIM_ADMISSION_STEPS: Final = r"LimitRange {namespace}/.*|Namespace \S*/{namespace}"
 """Writes of objects that admission reads for a pod or a claim, but does not name in a refusal."""
-_STEPS_THAT_END_REFUSAL: Final = {
+_STEPS_THAT_END_REFUSAL: Final = frozendict() | {
     r"already exists": r"deleted {kind} {namespace}/({name})?",
     r"provided \w+ is already allocated": r"{kind} .*",
     REFUSED_BY_QUOTA: r"(deleted {kind}|ResourceQuota) {namespace}/.*",

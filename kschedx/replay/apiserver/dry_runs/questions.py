@@ -20,12 +20,13 @@ from kschedx.base.record import Record, replace
 from kschedx.model.api.additions import RealPod
 from kschedx.model.api.core import ServiceAccount
 from kschedx.model.api.json_patch import as_document
-from kschedx.model.api.meta import Object, Struct
+from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod, PodTemplate
 from kschedx.model.api.reply import Reply
 from kschedx.model.api.scheduling import PriorityClass, RuntimeClass
 from kschedx.model.api.schema import Value
 from kschedx.model.api.storage import PersistentVolumeClaim
+from kschedx.model.api.struct import Struct
 from kschedx.model.api.validation import InvalidField, ValidationFault
 from kschedx.model.api.workloads.workload import PodOwner, Workload
 from kschedx.model.cluster.admission.replayed_refusals import (
@@ -50,7 +51,7 @@ from kschedx.replay.apiserver.validation.refusals import placeholders_in
 from kschedx.replay.apiserver.write import DryRunResult, Stored, Write
 
 DryRunVerb = Literal["create", "merge", "apply", "replace", "patch", "get"]
-_KUBECTL_MANAGERS: Final = {
+_KUBECTL_MANAGERS: Final = frozendict() | {
     "apply": KUBECTL.field_manager,
     "create": "kubectl-create",
     "merge": CLIENT_SIDE_MANAGER,

@@ -30,7 +30,7 @@ from kschedx.model.snapshot.admission.field_sets import (
     paired_children,
 )
 
-_EMPTY_VALUES: Final = {"{}string": "", "{}quantity": "0"}
+_EMPTY_VALUES: Final = frozendict() | {"{}string": "", "{}quantity": "0"}
 """What a server-side apply stores for a null, in a map of strings and in a map of quantities."""
 _KEEPS_ONLY_STATED: Final = frozenset({"retainKeys", "replace"})
 """The patch strategies with which a client-side apply drops the keys that the manifest lacks."""

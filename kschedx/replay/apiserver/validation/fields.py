@@ -23,7 +23,7 @@ from kschedx.model.snapshot.admission.field_sets import merge_key_values
 from kschedx.replay.apiserver.validation.rules import RuleViolation
 
 _METADATA: Final = schema_of("v1", "Pod").field_schema("metadata")
-_ACCEPTED_TYPES: Final[Mapping[str, tuple[str, tuple[type, ...]]]] = {
+_ACCEPTED_TYPES: Final[Mapping[str, tuple[str, tuple[type, ...]]]] = frozendict() | {
     "string": ("a string", (str,)),
     "byte": ("a string", (str,)),
     "boolean": ("true or false", (bool,)),
@@ -39,7 +39,11 @@ _ACCEPTED_TYPES: Final[Mapping[str, tuple[str, tuple[type, ...]]]] = {
 
 Any other type is an object.
 """
-_MAX_BY_TYPE: Final = {"int32": MAX_INT32, "integer-or-string": MAX_INT32, "int64": 2**63 - 1}
+_MAX_BY_TYPE: Final = frozendict() | {
+    "int32": MAX_INT32,
+    "integer-or-string": MAX_INT32,
+    "int64": 2**63 - 1,
+}
 
 _MAX_DISTANCE: Final = 3
 """How many levels a field may be off. From a Deployment's spec to its container, there are 3."""

@@ -178,7 +178,7 @@ def _is_cron_range(text: str, numbers: range, names: list[str]) -> bool:
 
 
 SCHEDULE: Final = StringFormat('a schedule of five parts, such as "0 3 * * *"', _is_schedule)
-NAME_FORMATS: Final = {
+NAME_FORMATS: Final = frozendict() | {
     "service-name": SERVICE_NAME,
     "dns-label": DNS_LABEL,
     "dns-subdomain": DNS_SUBDOMAIN,

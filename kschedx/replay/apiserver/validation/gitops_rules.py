@@ -251,7 +251,7 @@ _COMMON_TO_FLUX: Final = (
 _KUSTOMIZATION_CRD: Final = "kustomize-controller config/crd/bases"
 _RELEASE_CRD: Final = "helm-controller config/crd/bases"
 
-RULES: Final[Mapping[str, tuple[GitOpsRules, ...]]] = {
+RULES: Final[Mapping[str, tuple[GitOpsRules, ...]]] = frozendict() | {
     "Application": (
         *_application_crd("argo-cd manifests/crds/application-crd.yaml", "spec"),
         _of_controller(

@@ -21,6 +21,7 @@ from kschedx.replay.apiserver.validation.refusals import as_invalid, is_placehol
 from kschedx.replay.apiserver.validation.rule_table import METADATA_RULES
 from kschedx.replay.apiserver.validation.rules import RuleViolation, TextRule, values_at
 from kschedx.replay.apiserver.write import Validation
+lazy from kschedx.replay.apiserver.definitions.validation import certain_violations
 
 
 class Consequence(Enum):
@@ -36,7 +37,7 @@ class Consequence(Enum):
     """The field is dropped or refused, unless a newer version of the tool has it."""
 
 
-_WITHOUT_BRACES: Final = {
+_WITHOUT_BRACES: Final = frozendict() | {
     "metadata.name": Consequence.NOT_STORED,
     "metadata.labels.*": Consequence.NOT_STORED,
     "spec.project": Consequence.NOT_DEPLOYED,
@@ -46,7 +47,7 @@ _WITHOUT_BRACES: Final = {
 """The fields of an Application that name something. Others may pass a template on to a program."""
 
 
-_VERSIONS: Final = {
+_VERSIONS: Final = frozendict() | {
     "HelmRelease": ("v2alpha1", "v2beta1", "v2beta2", "v2"),
     "Kustomization": ("v1alpha1", "v1beta1", "v1beta2", "v1"),
 }
@@ -70,8 +71,6 @@ def faults_by(definitions: Definitions, document: Value) -> list[GitOpsFault]:
     faults = faults_in(document)
     if found.definition is None:
         return faults
-    from kschedx.replay.apiserver.definitions.validation import certain_violations
-
     checked = SchemaCheck(document, found.definition.schema)
     refused = checked.wrong_types or certain_violations(found.definition, checked.pruned)
     unknown = (field for field in checked.unknown if not field.judged_value.startswith("$"))

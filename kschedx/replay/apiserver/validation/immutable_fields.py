@@ -35,7 +35,7 @@ from kschedx.replay.apiserver.validation.services import NEW_SERVICE_ADVICE
 from kschedx.replay.apiserver.validation.update_rules import UpdateRules, update_rules
 
 _CRD: Final = "CustomResourceDefinition"
-_ADVICE_INSTEAD_OF_DELETION: Final = {
+_ADVICE_INSTEAD_OF_DELETION: Final = frozendict() | {
     _CRD: RefusalAdvice(
         "Keep the old value", "deleting the definition deletes all objects of its kind"
     ),

@@ -24,7 +24,7 @@ from kschedx.replay.apiserver.validation.rules import values_at
 
 _MATCH: Final = "matchLabelKeys"
 _MISMATCH: Final = "mismatchLabelKeys"
-_TEMPLATE_PREFIXES: Final = {"Pod": "", "CronJob": "spec.jobTemplate.spec.template."}
+_TEMPLATE_PREFIXES: Final = frozendict() | {"Pod": "", "CronJob": "spec.jobTemplate.spec.template."}
 """The path to the pod's metadata and spec, for the kinds in which it is not "spec.template."."""
 _AFFINITY_TERMS: Final = tuple(
     f"affinity.{side}.{term}"

@@ -55,6 +55,8 @@ from kschedx.replay.apiserver.validation.services import (
     unusable_address,
 )
 from kschedx.replay.apiserver.write import schema_in
+lazy from kschedx.model.cluster.admission.kueue_webhook import refused_by_kueue
+lazy from kschedx.replay.apiserver.validation.broken_rules import broken_rules
 
 _VALIDATES_STATEFUL_SET_TEMPLATES: Final = 34
 """The first minor version of Kubernetes that validates the templates of a StatefulSet."""
@@ -185,8 +187,6 @@ def _update_problems(
     if old is not None and proposal.update is not None:
         yield from immutable_in_workload(old, proposal.update, release)
         if old.labels.get(QUEUE_LABEL) and cluster.all(LOCAL_QUEUE.if_loaded):
-            from kschedx.model.cluster.admission.kueue_webhook import refused_by_kueue
-
             yield from refused_by_kueue(old, proposal.update.item, cluster)
         return
     if isinstance(new, Pod) and proposal.last_applied is not None:
@@ -288,8 +288,6 @@ def _violations_in(document: Value, release: Release) -> list[RuleViolation]:
     If the release is only assumed, return those whose fields the oldest and the newest supported
     release refuse too.
     """
-    # The import is local because some commands, such as `why --with`, never need the tables.
-    from kschedx.replay.apiserver.validation.broken_rules import broken_rules
 
     def violations_in_release(minor: int) -> list[RuleViolation]:
         return [violation for _, violation in broken_rules(document, schema_in(document), minor)]

@@ -24,7 +24,7 @@ _MAX_DATA_BYTES: Final = 1 << 20
 _MAX_ANNOTATION_BYTES: Final = 256 << 10
 _PROBES_AND_HOOKS: Final = ("lifecycle", "livenessProbe", "readinessProbe", "startupProbe")
 _APPARMOR_PREFIX: Final = "container.apparmor.security.beta.kubernetes.io/"
-_REQUIRED_KEYS_BY_SECRET_TYPE: Final = {
+_REQUIRED_KEYS_BY_SECRET_TYPE: Final = frozendict() | {
     "kubernetes.io/dockercfg": (".dockercfg",),
     "kubernetes.io/dockerconfigjson": (".dockerconfigjson",),
     "kubernetes.io/ssh-auth": ("ssh-privatekey",),

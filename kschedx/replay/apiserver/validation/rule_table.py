@@ -106,7 +106,7 @@ _POD_ANNOTATIONS: Final = (
     RelationRule(relations.check_deletion_cost),
 )
 
-_CONTAINERS: Final[Mapping[str, Rules]] = {
+_CONTAINERS: Final[Mapping[str, Rules]] = frozendict() | {
     "Container": (
         TextRule("name", DNS_LABEL),
         Required("image"),
@@ -171,7 +171,7 @@ _CONTAINERS: Final[Mapping[str, Rules]] = {
         OneOf("subPath subPathExpr", is_optional=True),
     ),
 }
-_VOLUMES: Final[Mapping[str, Rules]] = {
+_VOLUMES: Final[Mapping[str, Rules]] = frozendict() | {
     "Volume": (
         TextRule("name", DNS_LABEL),
         OneOf(" ".join(sorted(_VOLUME.fields.keys() - {"name"})), is_optional=True),
@@ -224,7 +224,7 @@ _VOLUMES: Final[Mapping[str, Rules]] = {
         TextRule("storageClassName", DNS_SUBDOMAIN),
     ),
 }
-_PODS: Final[Mapping[str, Rules]] = {
+_PODS: Final[Mapping[str, Rules]] = frozendict() | {
     "v1/Pod": (
         _HAS_SPEC,
         RelationRule(relations.check_pod_mounts),
@@ -324,7 +324,7 @@ _LONG_RUNNING_WORKLOAD: Final[Rules] = (
     Forbidden("template.spec.activeDeadlineSeconds"),
 )
 """The rules that the specs of Deployments, DaemonSets and StatefulSets share."""
-_WORKLOADS: Final[Mapping[str, Rules]] = {
+_WORKLOADS: Final[Mapping[str, Rules]] = frozendict() | {
     "apps/v1/DaemonSet": (_HAS_SPEC,),
     "apps/v1/Deployment": (_HAS_SPEC,),
     "apps/v1/StatefulSet": (_HAS_SPEC,),
@@ -384,7 +384,7 @@ _RESOURCE_METRIC_TARGET: Final[Rules] = (
     Required("target.averageValue", when="!target.averageUtilization"),
     Forbidden("target.averageValue", when="target.averageUtilization"),
 )
-_AUTOSCALERS: Final[Mapping[str, Rules]] = {
+_AUTOSCALERS: Final[Mapping[str, Rules]] = frozendict() | {
     "autoscaling.v1.HorizontalPodAutoscalerSpec": (
         *_HPA_SPEC,
         Between("targetCPUUtilizationPercentage", 1),
@@ -428,7 +428,7 @@ _AUTOSCALERS: Final[Mapping[str, Rules]] = {
         Between("periodSeconds", 1, 1800),
     ),
 }
-_NETWORKS: Final[Mapping[str, Rules]] = {
+_NETWORKS: Final[Mapping[str, Rules]] = frozendict() | {
     "ServiceSpec": (
         *_labels("selector"),
         TextRule("clusterIP", formats.CLUSTER_IP),
@@ -483,7 +483,7 @@ _NETWORKS: Final[Mapping[str, Rules]] = {
     ),
 }
 _RBAC: Final = "rbac.authorization.k8s.io"
-_OTHERS: Final[Mapping[str, Rules]] = {
+_OTHERS: Final[Mapping[str, Rules]] = frozendict() | {
     "v1/ConfigMap": (
         Keys("data", formats.DATA_KEY),
         Keys("binaryData", formats.DATA_KEY),
@@ -539,7 +539,7 @@ _OTHERS: Final[Mapping[str, Rules]] = {
         Choice("apiGroup", ("", _RBAC), when="kind=Group|User"),
     ),
 }
-RULES: Final[Mapping[str, Rules]] = {
+RULES: Final[Mapping[str, Rules]] = frozendict() | {
     **_CONTAINERS,
     **_VOLUMES,
     **_PODS,

@@ -9,8 +9,6 @@ out a default does not count as a change.
 stands for any item of a list, any key of a map, or any field that has no row of its own.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Iterator, Mapping
 from functools import cache

@@ -42,7 +42,7 @@ _UNREADY_CONDITIONS: Final = frozenset({("Ready", "False"), ("NetworkUnavailable
 _GPU_RESOURCE_PREFIXES: Final = ("nvidia.com/", "amd.com/")
 _TIMEOUT_ERROR_CODE: Final = "timeout"
 """The error code of a scale-up whose nodes have not joined within --max-node-provision-time."""
-_BACKOFF_REASONS: Final = {
+_BACKOFF_REASONS: Final = frozendict() | {
     Obstacle.QUOTA: Why.BACKOFF_FOR_QUOTA,
     Obstacle.NO_MACHINE: Why.BACKOFF_FOR_STOCK,
     Obstacle.FAULT: Why.BACKOFF_FOR_FAULT,

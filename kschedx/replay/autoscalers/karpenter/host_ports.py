@@ -5,8 +5,6 @@ Two pods that bind the same host port cannot share a node, so Karpenter needs a 
 Upstream: sigs.k8s.io/karpenter pkg/scheduling/hostportusage.go (v1.15.0).
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Final
 

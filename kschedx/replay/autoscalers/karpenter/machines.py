@@ -51,7 +51,9 @@ UNPRICED: Final = math.inf
 _OFFERING_LABELS: Final = CORE_LABELS | {RESERVATION}
 """The labels that an offering may set even if a node's requirements do not mention them."""
 _MAX_CACHED_REQUIREMENTS: Final = 1024
-_ABSENT_LABELS: Final = {label: KarpenterRequirement(label) for label in INSTANCE_TYPE_LABELS}
+_ABSENT_LABELS: Final = frozendict() | {
+    label: KarpenterRequirement(label) for label in INSTANCE_TYPE_LABELS
+}
 """A DoesNotExist requirement for each well-known label, for instance types that lack it."""
 
 

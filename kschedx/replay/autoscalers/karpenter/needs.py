@@ -47,7 +47,7 @@ _MAX_OPTIONS: Final = 8
 """The most sets of additional label values that are tried."""
 _MAX_CAPACITY_MULTIPLE: Final = 3
 """Limits are raised by at most this multiple of the capacity that the pods need."""
-_ROUNDING_STEPS: Final = {MEMORY: 1000 << 30, EPHEMERAL_STORAGE: 1000 << 30}
+_ROUNDING_STEPS: Final = frozendict() | {MEMORY: 1000 << 30, EPHEMERAL_STORAGE: 1000 << 30}
 """The units to which limits are rounded up: 1Gi. Other resources are rounded to whole units."""
 
 _LabelValues = tuple[tuple[str, str], ...]

@@ -60,7 +60,7 @@ The later the check that fails, the closer the pod is to getting a node.
 """
 _NO_TYPES_MESSAGES: Final = (messages.NO_INSTANCE_TYPES, messages.ALL_TYPES_FILTERED_OUT)
 """The reasons for skipping a NodePool that depend on which instance types are known."""
-_WHY_BY_SKIP_MESSAGE: Final = {
+_WHY_BY_SKIP_MESSAGE: Final = frozendict() | {
     messages.ALL_TYPES_FILTERED_OUT: Why.ALL_TYPES_FILTERED_OUT,
     messages.NO_INSTANCE_TYPES: Why.NO_KNOWN_TYPES,
     messages.STATIC: Why.STATIC,

@@ -13,8 +13,6 @@ Differences: upstream may try planned nodes in another order if they have the sa
 This happens only with more than 12 planned nodes.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
 from functools import cached_property

@@ -40,7 +40,7 @@ from kschedx.replay.autoscalers.reasons import Reason, Why
 
 _MAX_COUNTS_SHOWN: Final = 3
 """The most topology domains, such as zones, whose pod counts a reason lists."""
-_PLAIN_REASONS: Final[dict[type[NodePoolRefusal], Why]] = {
+_PLAIN_REASONS: Final[frozendict[type[NodePoolRefusal], Why]] = frozendict() | {
     TooManyVolumes: Why.TOO_MANY_VOLUMES,
     Clashes: Why.NO_PLACE,
     Postponed: Why.RESERVATION_HELD,

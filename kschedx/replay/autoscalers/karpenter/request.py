@@ -7,8 +7,6 @@ terms of a required node affinity are handled alike: only the first is tried, un
 Upstream: sigs.k8s.io/karpenter pkg/controllers/provisioning/scheduling/preferences.go (v1.15.0).
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Mapping
 from functools import cached_property
 from typing import Final

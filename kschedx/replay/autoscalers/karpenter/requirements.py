@@ -7,8 +7,6 @@ their intersection "zone in (b)" is what a new node for that pod must meet.
 Upstream: sigs.k8s.io/karpenter pkg/scheduling/{requirement,requirements}.go (v1.15.0).
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from functools import lru_cache, partial
 from typing import Final

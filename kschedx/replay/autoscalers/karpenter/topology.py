@@ -10,8 +10,6 @@ Upstream: sigs.k8s.io/karpenter pkg/controllers/provisioning/scheduling/{topolog
 topologydomaingroup}.go (v1.15.0).
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Collection, Hashable, Iterator, Mapping, Sequence
 from operator import attrgetter

@@ -11,8 +11,6 @@ Differences: if several domains are equally good, kschedx takes the first by nam
 any of them.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Hashable, Iterable, Sequence
 from dataclasses import dataclass, field

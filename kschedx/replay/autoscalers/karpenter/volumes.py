@@ -30,7 +30,7 @@ ClaimsByDriver = Mapping[str, frozenset[str]]
 Each claim is given as "namespace/name".
 """
 
-_CSI_DRIVERS: Final = {
+_CSI_DRIVERS: Final = frozendict() | {
     "kubernetes.io/aws-ebs": "ebs.csi.aws.com",
     "kubernetes.io/gce-pd": "pd.csi.storage.gke.io",
     "kubernetes.io/azure-disk": "disk.csi.azure.com",

@@ -9,7 +9,7 @@ from typing import Final
 
 from kschedx.replay.engine.causes.cause import Cause, FilterResult
 
-_COMPLAINTS: Final = {
+_COMPLAINTS: Final = frozendict() | {
     "Ready": "is not ready",
     "NetworkUnavailable": "has no network",
     "OutOfDisk": "is out of disk space",

@@ -6,14 +6,10 @@ Other code writes `isinstance(cause, TOO_FEW_DEVICES.if_loaded)`, which is simpl
 the module has not been imported.
 """
 
-from __future__ import annotations
-
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from kschedx.base.deferred import DeferredClass
-
-if TYPE_CHECKING:
-    from kschedx.replay.engine.causes import devices
+lazy from kschedx.replay.engine.causes import devices
 
 
 def _deferred_cause(name: str) -> DeferredClass[Any]:

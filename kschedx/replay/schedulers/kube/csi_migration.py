@@ -61,7 +61,7 @@ CINDER: Final = InTreePlugin(
 AZURE_DISK: Final = InTreePlugin("kubernetes.io/azure-disk", "disk.csi.azure.com")
 PORTWORX: Final = InTreePlugin("kubernetes.io/portworx-volume", "pxd.portworx.com")
 
-IN_TREE_PLUGINS: Final = {
+IN_TREE_PLUGINS: Final = frozendict() | {
     plugin.name: plugin for plugin in (EBS, GCE_PD, CINDER, AZURE_DISK, PORTWORX)
 }
 NEVER_MIGRATED: Final = frozenset({"kubernetes.io/azure-file", "kubernetes.io/vsphere-volume"})

@@ -9,11 +9,9 @@ Upstream: pkg/scheduler/schedule_one.go (v1.35.4), schedulePod, findNodesThatFit
 Differences: all nodes are checked; if several nodes have the best score, all are reported.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from kschedx.base.record import replace
 from kschedx.model.api.optional import DEVICE_CLASS
@@ -56,10 +54,8 @@ from kschedx.replay.schedulers.kube.wording import (
     scheduler_message,
     scheduler_messages,
 )
-
-if TYPE_CHECKING:
-    from kschedx.model.api.devices import ResourceClaim
-
+lazy from kschedx.model.api.devices import ResourceClaim
+lazy from kschedx.replay.schedulers.kube.devices.binding import claims_once_bound
 
 _DEVICES_GATE: Final = "DynamicResourceAllocation"
 _GATED_DEVICES_PLUGIN: Final = f"{DYNAMIC_RESOURCES} (needs --feature-gate {_DEVICES_GATE}=true)"
@@ -203,9 +199,6 @@ class KubeScheduler(PodByPodScheduler):
         except CycleError:
             # This can happen after a preemption, whose dry run did not get as far as the error.
             return ()
-        # Imported here for a fast start, since few clusters use device claims.
-        from kschedx.replay.schedulers.kube.devices.binding import claims_once_bound
-
         return claims_once_bound(pod.pod, rules.devices, view)
 
     def place(self, pod: PodView, cluster: ClusterView, *, dry_runs: bool = False) -> Attempt:

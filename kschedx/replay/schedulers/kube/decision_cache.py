@@ -8,8 +8,6 @@ not safe, it falls back to a full scheduling cycle. Tests check that both ways g
 A NodeView is an immutable node with its pods, so the same object always gives the same result.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Hashable, Mapping, Sequence
 from typing import Final, Self

@@ -10,19 +10,15 @@ node reports it, and as unknown otherwise. Version 1.34 with the alpha feature g
 treated like 1.35.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from kschedx.base.record import Record
 from kschedx.model.api.optional import DEVICE_CLASS, DEVICE_CLASS_RESOURCE_PREFIX
 from kschedx.model.api.release import Release
 from kschedx.model.cluster.scheduling.accounting import is_extended_resource
 from kschedx.model.cluster.views.cluster_view import ClusterView
-
-if TYPE_CHECKING:
-    from kschedx.model.api.devices import DeviceClass
+lazy from kschedx.model.api.devices import DeviceClass
 
 
 def can_be_provided_by_devices(resource: str) -> bool:

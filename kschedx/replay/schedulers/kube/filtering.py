@@ -10,11 +10,9 @@ Differences: none, but `assume_resolved` has no counterpart. If a PreFilter reje
 scheduler checks no node, and so does not show which nodes would reject the pod too.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Collection, Hashable, Iterable, Mapping
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from kschedx.base.caching import shallow_copy
 from kschedx.base.record import replace
@@ -33,9 +31,7 @@ from kschedx.replay.schedulers.kube.plugins.node_resources_fit import NodeResour
 from kschedx.replay.schedulers.kube.profile import DYNAMIC_RESOURCES, Profile
 from kschedx.replay.schedulers.kube.wording import MISSING_PREFILTER_ERRORS
 from kschedx.replay.schedulers.shared.plugin_rules import PluginRules
-
-if TYPE_CHECKING:
-    from kschedx.replay.schedulers.kube.devices.pod_devices import PodDevices
+lazy from kschedx.replay.schedulers.kube.devices.pod_devices import PodDevices
 
 RejectingNodes = tuple[NodeView, Collection[str]]
 """Nodes that reject a pod for the same reason, as (one of them, the names of all)."""

@@ -10,8 +10,6 @@ Differences: only the extension points up to PostFilter and Score are replayed. 
 later ones, and at QueueSort, are reported as not replayed.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
@@ -64,7 +62,7 @@ PLUGINS: Final[tuple[Any, ...]] = (
 )
 """Every modelled plugin, in the order of upstream's default profile."""
 
-_BY_NAME: Final[Mapping[str, Any]] = {plugin.name: plugin for plugin in PLUGINS}
+_BY_NAME: Final[Mapping[str, Any]] = frozendict() | {plugin.name: plugin for plugin in PLUGINS}
 
 PREEMPTION: Final = "DefaultPreemption"
 DYNAMIC_RESOURCES: Final = "DynamicResources"
@@ -88,7 +86,7 @@ _PREEMPTION_POINTS: Final = ("preEnqueue", *_FILTER_POINTS, "postFilter", "preem
 """
 _QUEUE_SORT_POINT: Final = "queueSort"
 
-_DEFAULT_WEIGHTS: Final[Mapping[str, int]] = {
+_DEFAULT_WEIGHTS: Final[Mapping[str, int]] = frozendict() | {
     "TaintToleration": 3,
     "NodeAffinity": 2,
     "NodeResourcesFit": 1,

@@ -14,8 +14,6 @@ StorageClasses, requeue no pod. A new node and its CSINode arrive as one event. 
 are disabled, a node's resources and ports are not checked before the pod is requeued.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Sequence
 from typing import Final
 
@@ -33,7 +31,7 @@ from kschedx.replay.engine.queue import NodeEvent, PodChangeKind, PodEvent
 from kschedx.replay.schedulers.kube.csi_migration import plugin_of
 from kschedx.replay.schedulers.kube.plugins.volume_restrictions import claim_names
 
-PLUGINS_BY_POD_CHANGE: Final = {
+PLUGINS_BY_POD_CHANGE: Final = frozendict() | {
     PodChangeKind.DELETED: frozenset(
         {
             "NodeResourcesFit",

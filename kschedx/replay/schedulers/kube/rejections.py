@@ -10,8 +10,6 @@ evaluated) comes next. Every higher value is a rejection; UNSCHEDULABLE is the o
 pods may lift. With `every=False`, `Filters.trace` stops at the first filter that rejects the node.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Collection, Hashable, Iterable, Mapping, Sequence
 from collections.abc import Set as AbstractSet

@@ -18,6 +18,7 @@ from kschedx.model.api.release import Release
 from kschedx.replay.engine.causes import claims, neighbours, never_tried, placement, room
 from kschedx.replay.engine.causes.cause import Cause, FilterFailed, NotModelled, SnapshotLacks
 from kschedx.replay.engine.traces import PluginResult
+lazy from kschedx.replay.schedulers.kube.devices.wording import DEVICE_TEXT_BUILDERS
 
 NO_NODES_MESSAGE: Final = "no nodes available to schedule pods"
 _SPREAD_TEXT: Final = "node(s) didn't match pod topology spread constraints"
@@ -71,7 +72,7 @@ def _volume_affinity_text(release: Release) -> str:
     return "node(s) had volume node affinity conflict"
 
 
-_FIXED_TEXTS: Final[Mapping[type[Cause], str]] = {
+_FIXED_TEXTS: Final[Mapping[type[Cause], str]] = frozendict() | {
     room.TooManyPods: "Too many pods",
     room.SidecarsDisabled: (
         "Pod has a restartable init container and the SidecarContainers feature is disabled"
@@ -105,7 +106,7 @@ _FIXED_TEXTS: Final[Mapping[type[Cause], str]] = {
 }
 """Scheduler messages that have no variable parts and are the same in every version."""
 
-_TEXT_BUILDERS: Final[Mapping[type[Cause], Callable[[Any, Release], str]]] = {
+_TEXT_BUILDERS: Final[Mapping[type[Cause], Callable[[Any, Release], str]]] = frozendict() | {
     SnapshotLacks: lambda cause, _: f"not checked: {cause.kind} not read",
     NotModelled: lambda cause, _: f"not checked: {cause.what}",
     FilterFailed: lambda cause, _: cause.error,
@@ -166,9 +167,6 @@ def scheduler_message(cause: Cause, release: Release) -> str:
         return _FIXED_TEXTS[kind]
     if kind in _TEXT_BUILDERS:
         return _TEXT_BUILDERS[kind](cause, release)
-    # The remaining causes are about DRA devices. Their module is imported late, for a fast start.
-    from kschedx.replay.schedulers.kube.devices.wording import DEVICE_TEXT_BUILDERS
-
     return DEVICE_TEXT_BUILDERS[kind](cause, release)
 
 
@@ -208,7 +206,7 @@ def fit_error(
     return f"{text} {tail}" if tail else text
 
 
-MISSING_PREFILTER_ERRORS: Final[Mapping[str, str]] = {
+MISSING_PREFILTER_ERRORS: Final[Mapping[str, str]] = frozendict() | {
     "DynamicResources": "not found",
     "InterPodAffinity": 'error reading "PreFilterInterPodAffinity" from cycleState: not found',
     "NodeDeclaredFeatures": (
@@ -222,7 +220,7 @@ MISSING_PREFILTER_ERRORS: Final[Mapping[str, str]] = {
 }
 """The error of each plugin's Filter if the profile has disabled the plugin's PreFilter."""
 
-MISSING_PRESCORE_ERRORS: Final[Mapping[str, str]] = {
+MISSING_PRESCORE_ERRORS: Final[Mapping[str, str]] = frozendict() | {
     "InterPodAffinity": 'failed to read "PreScoreInterPodAffinity" from cycleState: not found',
     "PodTopologySpread": 'error reading "PreScorePodTopologySpread" from cycleState: not found',
     "TaintToleration": 'failed to read "PreScoreTaintToleration" from cycleState: not found',

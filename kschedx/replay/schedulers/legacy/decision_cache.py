@@ -8,8 +8,6 @@ predicates (the filters of 1.11) again only on the changed nodes. It does the sa
 Tests check that the decisions equal those of `LegacyScheduler.session`, which has no cache.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Mapping, Sequence
 from typing import Final

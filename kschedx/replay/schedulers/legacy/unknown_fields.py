@@ -15,7 +15,7 @@ from kschedx.model.api.pod_fields import Trait, fields_with
 
 _NEW_FIELDS: Final = fields_with(Trait.NEWER_THAN_1_11)
 """The fields of a pod's spec that were added after Kubernetes 1.11."""
-_NEW_NESTED_FIELDS: Final[Mapping[str, Callable[[PodSpec], object]]] = {
+_NEW_NESTED_FIELDS: Final[Mapping[str, Callable[[PodSpec], object]]] = frozendict() | {
     "initContainers[].restartPolicy": lambda spec: any(c.restartable for c in spec.init_containers),
     "volumes[].ephemeral": lambda spec: any(v.ephemeral is not None for v in spec.volumes),
     "tolerations[].operator": lambda spec: any(
@@ -24,7 +24,7 @@ _NEW_NESTED_FIELDS: Final[Mapping[str, Callable[[PodSpec], object]]] = {
 }
 """Later additions inside of old fields, by path. The function tells whether a spec uses one."""
 
-_NEW_TERM_FIELDS: Final[Mapping[str, Callable[[PodAffinityTerm], object]]] = {
+_NEW_TERM_FIELDS: Final[Mapping[str, Callable[[PodAffinityTerm], object]]] = frozendict() | {
     "namespaceSelector": lambda term: term.namespace_selector is not None,
     "matchLabelKeys": lambda term: term.match_label_keys,
     "mismatchLabelKeys": lambda term: term.mismatch_label_keys,

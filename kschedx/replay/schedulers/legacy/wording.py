@@ -24,14 +24,14 @@ _GENERIC_AFFINITY_TEXT: Final = "node(s) didn't match pod affinity/anti-affinity
 
 The scheduler reports it together with a more specific message.
 """
-_AFFINITY_TEXTS: Final[Mapping[type[Cause], str]] = {
+_AFFINITY_TEXTS: Final[Mapping[type[Cause], str]] = frozendict() | {
     neighbours.RepelledByPod: "node(s) didn't satisfy existing pods anti-affinity rules",
     neighbours.AffinityLabelMissing: "node(s) didn't match pod affinity rules",
     neighbours.PodAffinityNotMet: "node(s) didn't match pod affinity rules",
     neighbours.PodAntiAffinityConflict: "node(s) didn't match pod anti-affinity rules",
 }
 """The specific message for each kind of pod affinity or anti-affinity failure."""
-_CONDITION_TEXTS: Final = {
+_CONDITION_TEXTS: Final = frozendict() | {
     "Ready": "node(s) were not ready",
     "OutOfDisk": "node(s) were out of disk space",
     "NetworkUnavailable": "node(s) had unavailable network",
@@ -47,7 +47,7 @@ def _name_from_key(key: str) -> str:
     return key.partition("/")[2]
 
 
-_REASON_TEXTS: Final[Mapping[type[Cause], str | Callable[[Any], str]]] = {
+_REASON_TEXTS: Final[Mapping[type[Cause], str | Callable[[Any], str]]] = frozendict() | {
     SnapshotLacks: lambda cause: f"not checked: {cause.kind} not read",
     NotModelled: lambda cause: f"not checked: {cause.what}",
     never_tried.SchedulerNotServed: lambda cause: (
@@ -74,7 +74,7 @@ _REASON_TEXTS: Final[Mapping[type[Cause], str | Callable[[Any], str]]] = {
 The first three are kschedx's own, because the real scheduler has no message for these cases.
 """
 
-_ERROR_TEXTS: Final[Mapping[type[Cause], str | Callable[[Any], str]]] = {
+_ERROR_TEXTS: Final[Mapping[type[Cause], str | Callable[[Any], str]]] = frozendict() | {
     claims.ClaimNotFound: lambda cause: (
         f'persistentvolumeclaim "{_name_from_key(cause.claim)}" not found'
     ),

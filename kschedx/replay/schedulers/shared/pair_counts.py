@@ -6,8 +6,6 @@ topology domain. A domain is written as a "pair" of topology key and label value
 the counts can be updated without copying them all.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import NamedTuple
 

@@ -29,6 +29,7 @@ from kschedx.replay.schedulers.shared.configuration import (
     as_name,
     mappings_in,
 )
+lazy from kschedx.model.snapshot.yaml_values import documents
 
 KUBERNETES_RELEASE: Final = parse_release("1.36", {})
 """The Kubernetes release whose filter and score plugins this version of Volcano contains."""
@@ -245,9 +246,6 @@ def parse_configuration(
 
 def parse_text(text: str, source: str = "scheduler configuration") -> VolcanoConfiguration:
     """Parse a configuration from YAML text. Empty text gives the default. Raises KschedxError."""
-    # Not at the top: every simulation imports this module, and PyYAML loads slowly.
-    from kschedx.model.snapshot.yaml_values import documents
-
     values = [document.value for document in documents(text, source) if document.value is not None]
     if not values:
         return VolcanoConfiguration()

@@ -10,8 +10,6 @@ Upstream: pkg/scheduler/util/predicate_helper.go, scheduler_helper.go (v1.15).
 Differences: all nodes are checked. Of several best nodes the first wins, not a random one.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
 from functools import partial
 

@@ -171,7 +171,7 @@ class VolcanoPlugin:
         raise NotImplementedError
 
 
-SWITCHES: Final[Mapping[str, Switch | None]] = {
+SWITCHES: Final[Mapping[str, Switch | None]] = frozendict() | {
     "task_order": Switch.TASK_ORDER,
     "job_order": Switch.JOB_ORDER,
     "queue_order": Switch.QUEUE_ORDER,

@@ -9,8 +9,6 @@ Upstream: pkg/scheduler/api/resource_info.go (v1.15).
 Differences: none.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from typing import Final
 

@@ -45,8 +45,9 @@ from kschedx.replay.schedulers.volcano.jobs import group_of
 from kschedx.replay.schedulers.volcano.outcome import batch_of, queue_states
 from kschedx.replay.schedulers.volcano.session import Session
 from kschedx.replay.schedulers.volcano.victims import search_victims
+lazy from kschedx.replay.schedulers.volcano.ranking import Ranking
 
-ACTIONS: Final[dict[str, Callable[[Session], None]]] = {
+ACTIONS: Final[frozendict[str, Callable[[Session], None]]] = frozendict() | {
     "enqueue": enqueue,
     "allocate": allocate,
     "backfill": backfill,
@@ -161,8 +162,6 @@ class VolcanoScheduler(Scheduler):
 
     def rank(self, pod: PodView, cluster: ClusterView) -> Attempt:
         """Run a session, and return the pod's result with the scores that chose its node."""
-        from kschedx.replay.schedulers.volcano.ranking import Ranking
-
         # Volcano places only Pending pods, and the question may be about one that runs or ends.
         metadata = replace(pod.pod.metadata, deletion_timestamp=None)
         status = replace(pod.pod.status, phase="Pending")

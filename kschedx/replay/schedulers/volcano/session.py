@@ -10,8 +10,6 @@ Upstream: pkg/scheduler/framework/session_plugins.go (v1.15).
 Differences: none for the plugins that are replayed.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Hashable, Mapping, Sequence
 from functools import partial
 from typing import Any, Final
@@ -41,7 +39,7 @@ from kschedx.replay.schedulers.volcano.plugins.scores import Binpack, NodeOrder
 from kschedx.replay.schedulers.volcano.wording import FitErrors
 from kschedx.replay.schedulers.volcano.world import SessionState
 
-PLUGINS: Final[dict[str, type[VolcanoPlugin]]] = {
+PLUGINS: Final[frozendict[str, type[VolcanoPlugin]]] = frozendict() | {
     plugin.name: plugin
     for plugin in (
         Priority,

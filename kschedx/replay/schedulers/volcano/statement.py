@@ -8,8 +8,6 @@ Upstream: pkg/scheduler/framework/statement.go (v1.15).
 Differences: binding and evicting never fail.
 """
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from kschedx.replay.schedulers.volcano.jobs import JobInfo, Task, TaskStatus, TransactionContext

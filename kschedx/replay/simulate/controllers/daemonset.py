@@ -13,8 +13,6 @@ Upstream: pkg/controller/daemon/{daemon_controller,update}.go, util/daemonset_ut
 Differences: failed pods are replaced without the exponential back-off.
 """
 
-from __future__ import annotations
-
 import enum
 from bisect import bisect_left, insort
 from collections.abc import Iterator, Sequence

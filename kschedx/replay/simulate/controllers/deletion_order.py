@@ -11,8 +11,6 @@ Differences: only requests, taints and required node affinity are evaluated, exc
 replacement that fits nowhere else, in a choice that compares all pods.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from functools import cached_property
 from itertools import compress, islice, pairwise, starmap

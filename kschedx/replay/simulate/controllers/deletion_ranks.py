@@ -22,7 +22,7 @@ from kschedx.replay.simulate.live_pod import LivePod
 from kschedx.replay.simulate.pod_index import PodIndex
 from kschedx.replay.simulate.pod_table import PodTable
 
-_PHASE_RANKS: Final = {"Pending": 0, "Unknown": 1, "Running": 2}
+_PHASE_RANKS: Final = frozendict() | {"Pending": 0, "Unknown": 1, "Running": 2}
 
 
 class RankedPod(NamedTuple):

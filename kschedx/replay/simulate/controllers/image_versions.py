@@ -6,8 +6,6 @@ instances at once. A version is a tuple of up to three numbers, and is empty if 
 `PodReplacement` holds the rules of one operator.
 """
 
-from __future__ import annotations
-
 from typing import Final
 
 from kschedx.base.addresses import hide_in_addresses

@@ -5,10 +5,9 @@ has no controller, the result for its workloads is reported as "not checked". Th
 controller, since another kind's controller would give a confident wrong answer.
 """
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from typing import Any, Final, cast
 
-from kschedx.base.deferred import Deferred
 from kschedx.model.api.workloads.advanced_statefulset import AdvancedStatefulSet
 from kschedx.model.api.workloads.argo_rollout import ArgoRollout
 from kschedx.model.api.workloads.cloneset import CloneSet
@@ -24,27 +23,35 @@ from kschedx.model.cluster.workloads.ownership import Owner
 from kschedx.replay.simulate.controllers.controller import Controller
 from kschedx.replay.simulate.live_pod import LivePod
 from kschedx.replay.simulate.world import World
+lazy from kschedx.replay.simulate.controllers import (
+    advanced_statefulset,
+    cloneset,
+    daemonset,
+    deployment,
+    job,
+    leaderworkerset,
+    ordered,
+    replicaset,
+    statefulset,
+)
+lazy from kschedx.replay.simulate.controllers.argo_rollouts import (
+    controller as argo_rollouts_controller,
+)
 
-
-def _named(name: str) -> Deferred[type[Controller[Any]]]:
-    """Refer to the controller class "module.Class" of this package, without importing it yet."""
-    return Deferred(f"kschedx.replay.simulate.controllers.{name}")
-
-
-CONTROLLERS: Final[Mapping[type[Workload], Deferred[type[Controller[Any]]]]] = {
-    ArgoRollout: _named("argo_rollouts.controller.ArgoRolloutController"),
-    AdvancedStatefulSet: _named("advanced_statefulset.AdvancedStatefulSetController"),
-    CloneSet: _named("cloneset.CloneSetController"),
-    DaemonSet: _named("daemonset.DaemonSetController"),
-    Deployment: _named("deployment.DeploymentController"),
-    Job: _named("job.JobController"),
-    LeaderWorkerSet: _named("leaderworkerset.LeaderWorkerSetController"),
-    NamedPods: _named("ordered.OrderedController"),
-    ReplicaSet: _named("replicaset.ReplicaSetController"),
-    ReplicationController: _named("replicaset.ReplicationManager"),
-    StatefulSet: _named("statefulset.StatefulSetController"),
+CONTROLLERS: Final[Mapping[type[Workload], Callable[[], type[Controller[Any]]]]] = frozendict() | {
+    ArgoRollout: lambda: argo_rollouts_controller.ArgoRolloutController,
+    AdvancedStatefulSet: lambda: advanced_statefulset.AdvancedStatefulSetController,
+    CloneSet: lambda: cloneset.CloneSetController,
+    DaemonSet: lambda: daemonset.DaemonSetController,
+    Deployment: lambda: deployment.DeploymentController,
+    Job: lambda: job.JobController,
+    LeaderWorkerSet: lambda: leaderworkerset.LeaderWorkerSetController,
+    NamedPods: lambda: ordered.OrderedController,
+    ReplicaSet: lambda: replicaset.ReplicaSetController,
+    ReplicationController: lambda: replicaset.ReplicationManager,
+    StatefulSet: lambda: statefulset.StatefulSetController,
 }
-"""The controller class of each kind. Its module is imported when `.value` is first read."""
+"""The controller class of each kind. Its module is imported when its function is first called."""
 
 
 def why_not_simulated(item: Workload) -> str:
@@ -71,6 +78,6 @@ def controller_of(world: World, owner: Owner) -> Controller[Workload]:
     """Return the simulated controller of the workload `owner`, creating it on first use."""
     if owner not in world.controllers:
         entry = CONTROLLERS.get(type(world.store.workloads[owner]))
-        controller_class = entry.value if entry else _MissingController
+        controller_class = entry() if entry else _MissingController
         world.controllers[owner] = controller_class(world, owner)
     return cast("Controller[Workload]", world.controllers[owner])

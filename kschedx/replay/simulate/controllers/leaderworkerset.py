@@ -12,8 +12,6 @@ Differences: the pods belong directly to the LeaderWorkerSet. Gang scheduling an
 subgroups are not checked.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping, Sequence
 from fractions import Fraction
 from operator import itemgetter

@@ -10,8 +10,6 @@ A *guard* is a safety check of the operator, which `rules.disabled_guards` may s
 *budget* is `rules.max_unavailable`, the number of pods that may be down at once.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping, Sequence
 
 from kschedx.base.record import Record

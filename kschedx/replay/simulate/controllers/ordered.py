@@ -12,8 +12,6 @@ the operator has no such setting. `item.deletes_pods` is false if the operator l
 of old pods to its StatefulSets.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from typing import ClassVar, cast

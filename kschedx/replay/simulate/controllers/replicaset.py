@@ -9,8 +9,6 @@ pkg/controller/replication/replication_controller.go (v1.35.4).
 Differences: see `deletion_ranks.py`.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections.abc import Sequence
 from itertools import groupby

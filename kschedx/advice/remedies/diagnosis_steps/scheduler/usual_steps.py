@@ -52,6 +52,7 @@ from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.engine.causes.cause import Cause
 from kschedx.replay.engine.causes.placement import NodeCordoned, UntoleratedTaint
 from kschedx.rows.row import Label, Row
+lazy from kschedx.advice.remedies.stop_old_pod_first import leaner_strategies
 
 _MAX_STEPS: Final = 2
 _GAP_ON_EACH_NODE: Final = Row(Label.HARM, "each node lacks a Ready pod while that is replaced")
@@ -99,8 +100,6 @@ def steps_for_self_block(evidence: Evidence) -> Iterator[ManualStep]:
     block = find_self_block(evidence)
     if block is None:
         return
-    from kschedx.advice.remedies.stop_old_pod_first import leaner_strategies  # rarely needed
-
     for edit in islice(leaner_strategies(block.workload), 1):
         yield ManualStep(
             capitalized(edit.describe(scope_for(evidence.pod, evidence.cluster))),

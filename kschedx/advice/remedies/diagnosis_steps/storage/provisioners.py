@@ -115,7 +115,7 @@ _DESCRIBE_CLASSES: Final = Check(
 
 _LIST_CLASSES: Final = checks.storage_drivers("a class to use")
 
-_PROVISIONING_KINDS: Final[Mapping[Meaning | None, RemedyKind]] = {
+_PROVISIONING_KINDS: Final[Mapping[Meaning | None, RemedyKind]] = frozendict() | {
     Meaning.MISSING_CLASS: RemedyKind.CREATE_MISSING,
     Meaning.NO_CLASS: RemedyKind.CREATE_MISSING,
     Meaning.MISSING_SECRET: RemedyKind.CREATE_MISSING,
@@ -127,7 +127,7 @@ _PROVISIONING_KINDS: Final[Mapping[Meaning | None, RemedyKind]] = {
 }
 """The kind of fix for each provisioning error. For any other, the provisioner needs repair."""
 
-_PROVISIONING_CHECKS: Final[Mapping[Meaning | None, Check]] = {
+_PROVISIONING_CHECKS: Final[Mapping[Meaning | None, Check]] = frozendict() | {
     Meaning.QUOTA: _LIST_VOLUMES,
     Meaning.NO_SPACE: _LIST_VOLUMES,
     Meaning.EXHAUSTED: _LIST_VOLUMES,

@@ -5,8 +5,6 @@ The advice is to repair the webhook, to bypass it for a while, or to delete the 
 that was uninstalled. These are manual steps, which kschedx does not test in a simulation.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from typing import Final, NamedTuple
 

@@ -8,10 +8,7 @@ Upstream: plugins/dynamicresources/dynamicresources.go (v1.37.2), Reserve, PreBi
 Differences: devices are ready at once.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
-from typing import TYPE_CHECKING
 
 from kschedx.base.record import replace
 from kschedx.model.api.devices import (
@@ -26,10 +23,8 @@ from kschedx.model.api.optional import EXTENDED_RESOURCE_CLAIM
 from kschedx.model.api.pod import Pod
 from kschedx.model.api.selectors import IN, NodeSelector, NodeSelectorRequirement, NodeSelectorTerm
 from kschedx.model.cluster.views.node_view import NodeView
-
-if TYPE_CHECKING:
-    from kschedx.replay.schedulers.kube.devices.holdings import ChosenDevice
-    from kschedx.replay.schedulers.kube.devices.pod_devices import PodDevices
+lazy from kschedx.replay.schedulers.kube.devices.holdings import ChosenDevice
+lazy from kschedx.replay.schedulers.kube.devices.pod_devices import PodDevices
 
 
 def claims_once_bound(pod: Pod, devices: PodDevices, node: NodeView) -> Iterator[ResourceClaim]:

@@ -14,6 +14,7 @@ from typing import Any, Final
 from kschedx.model.api.release import Release
 from kschedx.replay.engine.causes import devices
 from kschedx.replay.engine.causes.cause import Cause
+lazy from kschedx.model.cel.errors import add_missing_key_hint
 
 _NOT_AVAILABLE_TEXT: Final = "resourceclaim not available on the node"
 
@@ -51,8 +52,6 @@ def _selector_error_text(cause: devices.SelectorFailed, release: Release) -> str
     error = cause.error
     if release.is_at_least(37):
         # From 1.37 on, the message names the device, and may add a hint to the error.
-        from kschedx.model.cel.errors import add_missing_key_hint
-
         device = f" on device {cause.device}"
         error = add_missing_key_hint(error)
     return f"{owner}: selector #{cause.selector}{device}: CEL runtime error: {error}"
@@ -97,7 +96,7 @@ def _uncountable_capacity_text(cause: devices.CapacityNotCountable) -> str:
     )
 
 
-DEVICE_TEXT_BUILDERS: Final[Mapping[type[Cause], Callable[[Any, Release], str]]] = {
+DEVICE_TEXT_BUILDERS: Final[Mapping[type[Cause], Callable[[Any, Release], str]]] = frozendict() | {
     devices.DevicesElsewhere: lambda *_: _NOT_AVAILABLE_TEXT,
     devices.DeviceNotReady: lambda *_: _NOT_AVAILABLE_TEXT,
     devices.OptionalOperationsMissing: lambda *_: _NOT_AVAILABLE_TEXT,

@@ -10,11 +10,9 @@ v1.36.3, v1.37.2, v1.38.0-rc.0), PreEnqueue, PreFilter, Filter, PostFilter, Scor
 Differences: claims of a PodGroup are not modelled.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from functools import cached_property
-from typing import TYPE_CHECKING, Any, ClassVar, Final, Self
+from typing import Any, ClassVar, Final, Self
 
 from kschedx.base.durations import seconds_in_duration
 from kschedx.model.api.optional import DEVICE_CLASS
@@ -39,10 +37,10 @@ from kschedx.replay.schedulers.kube.device_resources import (
     device_classes_by_resource,
 )
 from kschedx.replay.schedulers.kube.plugin import KubePlugin
-
-if TYPE_CHECKING:
-    from kschedx.replay.schedulers.kube.devices.allocator import Allocator
-    from kschedx.replay.schedulers.kube.devices.pod_devices import PodDevices
+lazy from kschedx.replay.schedulers.kube.devices.allocator import Allocator
+lazy from kschedx.replay.schedulers.kube.devices.features import features_of
+lazy from kschedx.replay.schedulers.kube.devices.pod_claims import UnusableError, claims_of
+lazy from kschedx.replay.schedulers.kube.devices.pod_devices import PodDevices
 
 _MAX_ALTERNATIVES: Final = 8
 """Maximum number of subrequests in a request. Upstream: FirstAvailableDeviceRequestMaxSize."""
@@ -65,13 +63,8 @@ class DynamicResources(KubePlugin, PreEnqueuePlugin, FilterPlugin, ScorePlugin, 
         parsed = read_args(DynamicResourcesArgs, cls.name, args)
         if "filterTimeout" in args and not release.enabled("DRASchedulerFilterTimeout"):
             raise invalid_args_error(cls.name, "filterTimeout needs DRASchedulerFilterTimeout")
-        if "bindingTimeout" in args:
-            from kschedx.replay.schedulers.kube.devices.features import features_of
-
-            if not features_of(release).binding_conditions:
-                raise invalid_args_error(
-                    cls.name, "bindingTimeout needs DRADeviceBindingConditions"
-                )
+        if "bindingTimeout" in args and not features_of(release).binding_conditions:
+            raise invalid_args_error(cls.name, "bindingTimeout needs DRADeviceBindingConditions")
         if seconds_in_duration(parsed.binding_timeout) < 1:
             raise invalid_args_error(cls.name, "bindingTimeout is less than a second")
         return cls(
@@ -93,8 +86,6 @@ class DynamicResources(KubePlugin, PreEnqueuePlugin, FilterPlugin, ScorePlugin, 
     def hold(self, pod: PodView, cluster: ClusterView) -> Iterator[Cause]:
         """Yield a claim's problem that keeps the pod out of the queue. Upstream: PreEnqueue."""
         if pod.pod.spec.resource_claims and self.release.enabled("DynamicResourceAllocation"):
-            from kschedx.replay.schedulers.kube.devices.pod_claims import UnusableError, claims_of
-
             try:
                 claims_of(pod.pod, cluster.snapshot)
             except UnusableError as error:
@@ -118,8 +109,6 @@ class DynamicResources(KubePlugin, PreEnqueuePlugin, FilterPlugin, ScorePlugin, 
         )
         if not (pod.pod.spec.resource_claims or may_use_device_class):
             return SKIP  # without loading the code for devices
-        from kschedx.replay.schedulers.kube.devices.pod_claims import UnusableError, claims_of
-
         try:
             claims = claims_of(pod.pod, cluster.snapshot)
         except UnusableError as error:
@@ -132,9 +121,6 @@ class DynamicResources(KubePlugin, PreEnqueuePlugin, FilterPlugin, ScorePlugin, 
 
     @cached_property
     def _allocator(self) -> Allocator:
-        # Not at the top: few pods need devices, and the search loads slowly.
-        from kschedx.replay.schedulers.kube.devices.allocator import Allocator
-
         return Allocator(self.name, self.release, self.filter_seconds, self.binding_seconds)
 
     def filter(self, state: PodDevices, node: NodeView) -> Sequence[Cause]:

@@ -15,8 +15,6 @@ scoring treats them as empty. kschedx records which pods match a term, not only 
 cause can name one of them. All terms that fail a check are reported.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any, ClassVar, Final, Self
 
@@ -51,7 +49,7 @@ from kschedx.replay.engine.plugin import (
 from kschedx.replay.schedulers.kube.plugin import KubePlugin
 from kschedx.replay.schedulers.shared.pair_counts import Match, PairCounts, anti_affinity_conflicts
 
-NAMESPACE_SELECTOR_FIXED_IN: Final = {34: 13, 35: 10, 36: 6}
+NAMESPACE_SELECTOR_FIXED_IN: Final = frozendict() | {34: 13, 35: 10, 36: 6}
 """For each minor version, the first patch release with a fix for `namespaceSelector`.
 
 For example, `34: 13` means 1.34.13. Without the fix, the operators NotIn and DoesNotExist match

@@ -25,7 +25,11 @@ from kschedx.replay.engine.causes.legacy import LabelNotAsInPolicy, UnhealthyNod
 from kschedx.replay.engine.causes.placement import NodeCordoned, UntoleratedTaint
 from kschedx.replay.engine.plugin import SKIP, NodeFilter, Prepared
 
-REQUIRED_CONDITIONS: Final = {"Ready": "True", "OutOfDisk": "False", "NetworkUnavailable": "False"}
+REQUIRED_CONDITIONS: Final = frozendict() | {
+    "Ready": "True",
+    "OutOfDisk": "False",
+    "NetworkUnavailable": "False",
+}
 """The status that each of these conditions must have. A node may also lack the condition."""
 
 

@@ -18,8 +18,6 @@ and devices. If the queue has no room for the task even after all victims are ev
 fails; upstream evicts them anyway.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from typing import Final
 

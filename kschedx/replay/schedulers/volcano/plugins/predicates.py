@@ -10,8 +10,6 @@ Upstream: pkg/scheduler/plugins/predicates/predicates.go (v1.15), with the filte
 Differences: device claims are not modelled.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Mapping, Sequence
 from typing import Any, ClassVar, Final
 

@@ -12,8 +12,6 @@ of Kubernetes 1.36.
 Differences: none.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterator, Mapping, Sequence
 from typing import Any, ClassVar, Final
 

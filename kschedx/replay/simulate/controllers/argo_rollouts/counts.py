@@ -15,8 +15,6 @@ Upstream: argo-rollouts utils/replicaset/canary.go, rollout/{trafficrouting,serv
 Differences: the router applies a weight at once, and experiments get no traffic.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import NamedTuple
 

@@ -54,7 +54,7 @@ SYSTEM_DEFAULTS: Final = (
     TopologySpreadConstraint(max_skew=5, topology_key=ZONE, when_unsatisfiable=SCHEDULE_ANYWAY),
 )
 _HONOR: Final = "Honor"
-_CONTROLLER_TYPES: Final[Mapping[tuple[str, str], type[Workload]]] = {
+_CONTROLLER_TYPES: Final[Mapping[tuple[str, str], type[Workload]]] = frozendict() | {
     ("v1", "ReplicationController"): ReplicationController,
     ("apps/v1", "ReplicaSet"): ReplicaSet,
     ("apps/v1", "StatefulSet"): StatefulSet,

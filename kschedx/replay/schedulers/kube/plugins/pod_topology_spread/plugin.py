@@ -13,8 +13,6 @@ reported. The global minimum stays exact after any change. Upstream keeps it exa
 on a single node, which is enough for its preemption dry runs.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Hashable, Iterable, Iterator, Mapping, Sequence
 from functools import cached_property
