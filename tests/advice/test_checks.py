@@ -99,7 +99,7 @@ def test_higher_quota_has_room_for_the_next_rollout():
     fix = fixes_of("incidents/quota-refuses-third-pod")[0]
 
     assert fix.action.endswith("from 4 to 8")
-    assert fix.rows["Note"] == "that includes room for the next rollout"
+    assert fix.rows["Note"] == "the fix includes room for the next rollout"
 
 
 def test_only_a_card_without_fixes_gets_a_check_of_its_own():

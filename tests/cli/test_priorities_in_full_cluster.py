@@ -3,9 +3,12 @@
 A Job that fails if it loses its pod fills n1, and Deployment web fills n2 and n3.
 """
 
+import json
+
 import pytest
 
 from tests.advice.cards import output_of
+from tests.questions import ask
 from tests.replay.simulate.clusters import budget, deployment, node, pod
 from tests.screens import Screen, flat
 
@@ -125,3 +128,16 @@ def test_cut_back_to_the_present_request_takes_nothing_away(limit, fields):
     assert fix.action.startswith(f"Lower the cpu {fields}")
     assert fix.action.endswith("to 500m")
     assert "Harm" not in fix.rows
+
+
+@pytest.mark.parametrize(
+    ("running", "limit"), [(2_000_000_000, " below the system classes"), (2_000_001_000, "")]
+)
+def test_why_does_not_rule_out_a_system_class_that_it_has_not_tried(tmp_path, running, limit):
+    items = [node("n1"), pod("dns", "4", on="n1", priority=running), pod("agent", "1")]
+    file = tmp_path / "cluster.json"
+    file.write_text(json.dumps({"apiVersion": "v1", "kind": "List", "items": items}))
+
+    answer = ask("why", "agent", "-f", str(file), "--complete", "--details")
+
+    assert f"no priority{limit} would change that" in flat(answer.out)

@@ -44,7 +44,7 @@ from kschedx.model.ecosystem.replica_scalers import scaler_behind
 from kschedx.model.snapshot.snapshot import key_of
 from kschedx.rows.row import Label, Row
 
-NEXT_ROLLOUT_NOTE: Final = Row(Label.NOTE, "that includes room for the next rollout")
+NEXT_ROLLOUT_NOTE: Final = Row(Label.NOTE, "the fix includes room for the next rollout")
 
 
 class SetStrategy(Edit):

@@ -16,14 +16,18 @@ from kschedx.base.record import replace
 from kschedx.base.words import inflect, join_few_names
 from kschedx.diagnosis.autoscaling.refusal import refusal_clause
 from kschedx.diagnosis.evidence import Evidence
-from kschedx.diagnosis.forecasts.higher_priority import HelpfulPriority, PriorityReplay
+from kschedx.diagnosis.forecasts.higher_priority import (
+    MAX_USER_PRIORITY,
+    HelpfulPriority,
+    PriorityReplay,
+)
 from kschedx.diagnosis.forecasts.if_pods_leave import ByHand, PreemptionVerdict
 from kschedx.diagnosis.forecasts.victims_fate import Fate, fate_of_victims
 from kschedx.diagnosis.history.change import Suspect
 from kschedx.diagnosis.rejections.funnel import FunnelStage
 from kschedx.diagnosis.situation import Situation
 from kschedx.model.api.pod import Pod
-from kschedx.model.api.scheduling import PREEMPT_NEVER
+from kschedx.model.api.scheduling import PREEMPT_NEVER, SYSTEM_PRIORITIES
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.workloads.ownership import (
     is_one_per_node,
@@ -209,6 +213,14 @@ def lowest_priority_that_helps(evidence: Evidence) -> HelpfulPriority | None:
     )
 
 
+def _has_pod_for_system_class(evidence: Evidence) -> bool:
+    """Return whether a usable node has a pod that only a system class, never tried, could evict."""
+    lowest = max(MAX_USER_PRIORITY, evidence.pod.priority)
+    highest = max(SYSTEM_PRIORITIES.values())
+    nodes = (evidence.cluster.nodes[name] for name in evidence.funnel.remaining_nodes)
+    return any(lowest <= other.priority < highest for node in nodes for other in node.pods)
+
+
 def priority_row(
     helpful: HelpfulPriority | None, evidence: Evidence, displacement: Suspect | None
 ) -> Row:
@@ -219,7 +231,8 @@ def priority_row(
     pods of other workloads than theirs without a node.
     """
     if helpful is None:
-        return _preemption_row("no priority would change that")
+        limit = " below the system classes" if _has_pod_for_system_class(evidence) else ""
+        return _preemption_row(f"no priority{limit} would change that")
     assert evidence.waiting_simulations is not None
     higher, chosen = helpful
     control_plane = evidence.waiting_simulations.control_plane
