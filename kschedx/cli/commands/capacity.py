@@ -86,7 +86,7 @@ def capacity(
       kschedx capacity -o html > capacity.html
       kschedx capacity -f example:capacity
     """
-    needs = Needs(RequiredInput.PODS, namespace=namespace, head_start=True)
+    needs = Needs(RequiredInput.PODS, namespace=namespace, head_start=True, all_history=False)
     snapshot, setup = read_cluster_and_setup(sources, display, needs)
     question = CapacityQuestion(
         by=by,

@@ -46,7 +46,7 @@ def verify(
       kschedx verify -n prod -f cluster.json
     """
     namespace = None if all_namespaces else namespace
-    needs = Needs(RequiredInput.PODS, namespace=namespace)
+    needs = Needs(RequiredInput.PODS, namespace=namespace, all_history=False)
     snapshot, setup = read_cluster_and_setup(sources, display, needs)
     # Files without nodes are accepted, but a denied permission to list nodes is an error.
     if snapshot.coverage.is_unreadable("Node"):

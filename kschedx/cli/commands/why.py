@@ -134,7 +134,7 @@ def why(
         target=None if is_all_pods else target,
         events=EventsToRead.ASKED,
         head_start=True,
-        all_history=fix is not None or not no_fixes,
+        all_history=fix is not None or not no_fixes or is_all_pods or not target,
         takes_excerpts=True,
         takes_cut_off=not exit_code,
     )

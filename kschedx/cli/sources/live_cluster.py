@@ -148,10 +148,11 @@ class LiveCluster:
     ) -> ReplicaSetReader | None:
         """Return what reads ReplicaSets on demand; None if the answer would use all of them."""
         sources = self._sources
-        namespace = needs.history_namespace
-        if not namespace or sources.with_files or sources.without or sources.add_nodes:
+        if needs.all_history or sources.with_files or sources.without or sources.add_nodes:
             return None
-        return ReplicaSetReader(cluster, self.access.connect, namespace)
+        if needs.target and not needs.history_namespace:  # It is searched for in all namespaces.
+            return None
+        return ReplicaSetReader(cluster, self.access.connect, needs.history_namespace or "")
 
     def _follower_for(self, cluster: ClusterConnection) -> Follower | None:
         if self.follower is None:

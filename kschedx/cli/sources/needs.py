@@ -47,7 +47,11 @@ class Needs(NamedTuple):
     head_start: bool = False
     """Whether to index the pods of a live cluster while they still arrive."""
     all_history: bool = True
-    """Whether the answer may use the ReplicaSets of all namespaces, as every simulation does."""
+    """Whether the answer may use the ReplicaSets of all namespaces.
+
+    A simulation does: its pods can evict or move those of any workload, and a request for each
+    controller that then acts would take longer than one list of all.
+    """
     reactions: bool = True
     """Whether to simulate how controllers react to --with and --without."""
     takes_excerpts: bool = False
@@ -72,10 +76,10 @@ class Needs(NamedTuple):
 
     @property
     def history_namespace(self) -> str | None:
-        """The namespace whose ReplicaSets are read first, and others on demand; None for all."""
-        if self.all_history or not self.target:
-            return None
-        match self.target.split("/"):
+        """The namespace whose ReplicaSets are likely to be used; None if no namespace is."""
+        match (self.target or "").split("/"):
+            case [""]:
+                return None
             case [_, namespace, _]:  # KIND/NAMESPACE/NAME
                 return namespace
             case [first, _] if not (self.namespace or find_kind(first)):

@@ -70,7 +70,6 @@ from kschedx.model.snapshot.events import (
     workloads_lacking_pods,
 )
 from kschedx.model.snapshot.kinds import BY_TYPE, POD_OWNERS, find_kind
-from kschedx.model.snapshot.on_demand import read_so_far
 from kschedx.model.snapshot.other_objects import without_unrelated_custom_objects
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.model.snapshot.unusual_pods import pending_pods
@@ -233,10 +232,7 @@ class _Plan(NamedTuple):
 def _plan(snapshot: Snapshot, lister: Lister, scope: EventScope, target: NamedTarget) -> _Plan:
     kind_word, namespace, name = NamedTarget("", "", "") if scope.everything else target
     # "Troubled" objects are Pending pods, and workloads that have too few pods.
-    # Of a kind that is read on demand, those that lack pods have been read.
-    at_hand = {kind: read_so_far(items) for kind, items in snapshot.objects.items()}
-    has_pods = snapshot.was_read(Pod)
-    lacking_pods = workloads_lacking_pods(replace(snapshot, objects=at_hand)) if has_pods else []
+    lacking_pods = workloads_lacking_pods(snapshot) if snapshot.was_read(Pod) else []
     troubled = [*pending_pods(snapshot), *lacking_pods]
     subjects = _find_subjects(snapshot, troubled, kind_word, namespace, name)
     names_custom_kind = any(custom_kinds_called(kind_word, lister))

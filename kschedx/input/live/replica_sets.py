@@ -1,7 +1,7 @@
 """Reads only those ReplicaSets of a large cluster that an answer uses.
 
 Each Deployment keeps up to ten old ReplicaSets, so that they are a third of what a cluster stores.
-A question about one namespace first requests them as a table, which has only a short row for each.
+A question that uses few first requests them as a table, which has only a short row for each.
 The table shows that the user may list them, how many there are, and which may lack pods. The
 objects themselves are then an `OnDemand` mapping.
 """
@@ -53,7 +53,7 @@ class _Table(msgspec.Struct, rename="camel"):
 
 
 class ReplicaSetReader:
-    """Reads the ReplicaSets for a question about one namespace."""
+    """Reads the ReplicaSets for a question about one namespace, or about none if it is empty."""
 
     def __init__(
         self, cluster: Transport, connect: Callable[[], Transport], namespace: str
@@ -75,7 +75,7 @@ class ReplicaSetReader:
         with suppress(UnreadableError, ExpiredError, KschedxError, LateReadError):
             self._rows = self._lister.get(path, self._decode_table, tries=1, accept=_AS_TABLE)
             if len(self._rows) > MAX_READ_AT_ONCE:
-                self._objects.expect([Part(self._namespace)])
+                self._objects.expect([Part(self._namespace)] if self._namespace else [])
                 return ListResult(_KIND, self._objects)
         return read_all()
 

@@ -37,6 +37,7 @@ from kschedx.model.ecosystem.event_phrases import (
     SKIPPED_AS_DELETED,
 )
 from kschedx.model.snapshot.kinds import BY_TYPE, POD_OWNERS, WORKLOADS, Kind
+from kschedx.model.snapshot.on_demand import read_so_far
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.model.snapshot.unknown_fields import UNKNOWN_UID_PREFIX
 
@@ -96,7 +97,8 @@ def workloads_lacking_pods(snapshot: Snapshot, namespace: str = "") -> list[Work
     active_pods = active_pods_by_controller(snapshot.within(Pod, namespace), namespace)
     lacking: list[Workload] = []
     for kind in kinds:
-        items = snapshot.within(kind, namespace)
+        # Of a kind that is read on demand, those that lack pods were read with the cluster.
+        items = read_so_far(snapshot.within(kind, namespace))
         desired = _desired_pods(kind.kind_name, is_all=not namespace).in_values_of(items)
         keys = {
             key for key, (owner, pods) in desired.items() if pods > len(active_pods.get(owner, ()))

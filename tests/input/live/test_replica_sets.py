@@ -1,4 +1,4 @@
-"""A question about one namespace requests few ReplicaSets, and gets the same answer as with all."""
+"""A question that simulates nothing requests few ReplicaSets, and its answer stays the same."""
 
 import json
 import os
@@ -140,6 +140,10 @@ def read(server: ListingServer, connect: object = None) -> Snapshot:
         (WHY[:-1], ["/"]),
         ((*WHY, "-v"), ["/"]),
         (("why", "--no-fixes"), ["/"]),
+        (("why", "pods", "-n", "shop", "--no-fixes"), ["/"]),
+        (("capacity",), ["table"]),
+        (("capacity", "-n", "shop"), ["table"]),
+        (("verify",), ["table"]),
     ],
 )
 def test_question_requests_its_namespace_and_what_the_answer_names(
@@ -236,7 +240,7 @@ def recorded_clusters(part: int) -> Iterator[tuple[str, list[Raw]]]:
 
 
 def questions_about(items: Sequence[Raw]) -> Iterator[tuple[str, ...]]:
-    """Yield questions about a Pending pod and about a Deployment, if there are ReplicaSets."""
+    """Yield questions that read ReplicaSets on demand, if there are any."""
     pods = [each for each in items if each["kind"] == "Pod"]
     pending = [pod for pod in pods if pod.get("status", {}).get("phase") == "Pending"]
     deployments = [each for each in items if each["kind"] == "Deployment"]
@@ -245,6 +249,8 @@ def questions_about(items: Sequence[Raw]) -> Iterator[tuple[str, ...]]:
             metadata = each["metadata"]
             target = f"{each['kind'].lower()}/{metadata['name']}"
             yield "why", target, "-n", metadata["namespace"], "--no-fixes", "-o", "json"
+        if any(each["kind"] == "Node" for each in items):
+            yield "capacity", "-o", "json"
 
 
 @pytest.mark.law
@@ -257,5 +263,5 @@ def test_answer_is_the_same_as_with_all_replica_sets(tmp_path: Path, part: int) 
 
             assert on_demand == answer(ListingServer(items), tmp_path, *question), name
             assert on_demand.code == 0, (name, on_demand.err)
-            compared += f"{question[3]}/" in server.replica_set_lists()
+            compared += "/" not in server.replica_set_lists()
     assert compared
