@@ -29,7 +29,10 @@ def server(binaries, tmp_path_factory):
         plane.api.create("/api/v1/nodes", {"metadata": {"name": "n1"}, "status": status})
         plane.api.create("/api/v1/namespaces", {"metadata": {"name": "prod"}})
         plane.api.create(f"{CORE}/serviceaccounts", {"metadata": {"name": "default"}})
-        plane.api.create(f"{APPS}/deployments", RUNNING)
+        stored = plane.api.create(f"{APPS}/deployments", RUNNING)
+        # No controller runs. After some minutes, kschedx would report that in every answer.
+        seen = stored | {"status": {"observedGeneration": stored["metadata"]["generation"]}}
+        assert plane.api.call("PUT", f"{APPS}/deployments/new/status", seen)[0] == 200
         yield plane
 
 
