@@ -27,4 +27,5 @@ if [[ -z ${KSCHEDX_CONTROL_PLANE:-} ]]; then
   }
 fi
 
-KSCHEDX_CONTROL_PLANE=$home exec timeout 1500 "$python" -m pytest -q tests/live "$@"
+# The limit only ends a test that hangs. A busy machine can take twice the usual time.
+KSCHEDX_CONTROL_PLANE=$home exec timeout 3000 "$python" -m pytest -q tests/live "$@"
