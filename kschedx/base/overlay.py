@@ -57,7 +57,7 @@ class Overlay[V](Mapping[str, V]):
     """
 
     def __init__(
-        self, base: Mapping[str, V], changed: dict[str, V], removed: frozenset[str], size: int
+        self, base: Mapping[str, V], changed: dict[str, V], removed: frozenset[str], growth: int
     ) -> None:
         self.base = base
         self.changed = changed
@@ -66,7 +66,8 @@ class Overlay[V](Mapping[str, V]):
         self.version = _Version()
         self.last_comparison: tuple[_Version | None, Collection[str]] = None, ()
         """Another version, and the keys that may differ from it. Several indexes ask in turn."""
-        self._size = size
+        self.growth = growth
+        """How many more entries there are than in `base`, whose size may be costly to know."""
 
     def __getitem__(self, key: str) -> V:
         if key in self.changed or key in self.removed:
@@ -82,7 +83,10 @@ class Overlay[V](Mapping[str, V]):
         return key in self.changed or (key in self.base and key not in self.removed)
 
     def __len__(self) -> int:
-        return self._size
+        return len(self.base) + self.growth
+
+    def __bool__(self) -> bool:
+        return bool(self.changed or (len(self) if self.removed else self.base))
 
     def __eq__(self, other: object) -> bool:
         if not isinstance(other, Mapping):
@@ -137,25 +141,25 @@ def _copy_with[V](
 
 
 def _as_overlay[V](items: Mapping[str, V]) -> Overlay[V]:
-    return items if type(items) is Overlay else Overlay(items, {}, frozenset(), len(items))
+    return items if type(items) is Overlay else Overlay(items, {}, frozenset(), 0)
 
 
 def updated_mapping[V](
     items: Mapping[str, V], changed: Mapping[str, V], removed: Collection[str] = ()
 ) -> Mapping[str, V]:
     """Return `items` without the `removed` keys, and then with the `changed` entries."""
-    if type(items) is not Overlay and len(items) <= MAX_SIZE_TO_COPY:
+    if isinstance(items, dict | frozendict) and len(items) <= MAX_SIZE_TO_COPY:
         return _copy_with(items, changed, removed)
     # Overlays are never stacked: the new one has the same base, and all changes so far.
     old = _as_overlay(items)
     deleted = set(filter(items.__contains__, removed))
     replaced_count = sum(map(items.__contains__, changed)) - len(changed.keys() & deleted)
     added_count = len(changed) - replaced_count
-    size = len(old) - len(deleted) + added_count
+    growth = old.growth - len(deleted) + added_count
     removed_from_base = old.removed
     if deleted:
         removed_from_base = old.removed.union(filter(old.base.__contains__, deleted))
-    new = Overlay(old.base, _copy_with(old.changed, changed, deleted), removed_from_base, size)
+    new = Overlay(old.base, _copy_with(old.changed, changed, deleted), removed_from_base, growth)
     if old is items:  # Otherwise, there is no earlier version to compare with.
         new.version = _Version(old.version, tuple(dict.fromkeys([*removed, *changed])))
     return new

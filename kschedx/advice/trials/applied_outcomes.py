@@ -10,6 +10,7 @@ from kschedx.advice.trials.outcomes import OutcomeSimulator
 from kschedx.base.record import replace
 from kschedx.changes.deploy.manifests.simulated import SimulatedApply
 from kschedx.model.api.pod import Pod
+from kschedx.model.cluster.workloads.ownership import replica_sets_of
 from kschedx.model.snapshot.kinds import BY_NAME
 from kschedx.model.snapshot.snapshot import Snapshot, key_of
 from kschedx.replay.simulate.experiment import Experiment
@@ -44,7 +45,8 @@ class AppliedOutcomes(OutcomeSimulator):
         """
         store = experiment.before.store
         pods = (live.pod for live in store.pods_of_workload(experiment.owner))
-        workloads = (store.workloads[owner] for owner in store.with_replica_sets(experiment.owner))
+        workloads = [store.workloads[owner] for owner in store.with_replica_sets(experiment.owner)]
+        workloads += replica_sets_of(experiment.before.snapshot, workloads[0])  # also retired ones
         # BY_NAME has the kinds that a snapshot can hold.
         stored_workloads = (workload for workload in workloads if workload.kind_name in BY_NAME)
         objects = {kind: dict(items) for kind, items in snapshot.objects.items()}

@@ -245,6 +245,7 @@ class SimulationWriter(Record):
         """Create, update or delete a workload."""
         world = self._world
         owner = Owner.of(item)
+        world.load_history(item)
         if not write.changes_spec:  # only labels, annotations or other metadata change
             stored = world.store.workloads[owner]
             world.store.put_workload(replace(stored, metadata=item.metadata))

@@ -25,7 +25,7 @@ from kschedx.cli.arguments.options import (
 )
 from kschedx.cli.printing.progress import progress_bar
 from kschedx.cli.printing.writing import what_if_of, write_report
-from kschedx.cli.sources.needs import Needs
+from kschedx.cli.sources.needs import Needs, ReplicaSetsToRead
 from kschedx.cli.sources.reading import read_cluster_and_setup
 from kschedx.cli.sources.required_input import RequiredInput
 lazy from kschedx.answers.capacity.capacity import CapacityQuestion
@@ -86,7 +86,12 @@ def capacity(
       kschedx capacity -o html > capacity.html
       kschedx capacity -f example:capacity
     """
-    needs = Needs(RequiredInput.PODS, namespace=namespace, head_start=True, all_history=False)
+    needs = Needs(
+        RequiredInput.PODS,
+        namespace=namespace,
+        head_start=True,
+        replica_sets=ReplicaSetsToRead.ASKED,
+    )
     snapshot, setup = read_cluster_and_setup(sources, display, needs)
     question = CapacityQuestion(
         by=by,

@@ -23,7 +23,7 @@ from kschedx.cli.arguments.options import (
 from kschedx.cli.printing.answer_writer import AnswerWriter
 from kschedx.cli.printing.writing import write_fix
 from kschedx.cli.sources.live_cluster import add_cluster_options
-from kschedx.cli.sources.needs import EventsToRead, Needs
+from kschedx.cli.sources.needs import EventsToRead, Needs, ReplicaSetsToRead
 from kschedx.cli.sources.reading import read_cluster_and_setup
 lazy from kschedx.answers.preemption.preempt import preempt as build_report
 lazy from kschedx.answers.preemption.question import PreemptQuestion
@@ -87,7 +87,12 @@ def preempt(
     """
     if fix is not None and output is PageFormat.HTML:
         raise UsageError("options-contradict", "--fix cannot be used with -o html")
-    needs = Needs(namespace=namespace, events=EventsToRead.ASKED, preemptor=pod or "")
+    needs = Needs(
+        namespace=namespace,
+        events=EventsToRead.ASKED,
+        preemptor=pod or "",
+        replica_sets=ReplicaSetsToRead.IN_USE,
+    )
     snapshot, setup = read_cluster_and_setup(sources, display, needs)
     writer = AnswerWriter(snapshot, sources, display, output, details=details, source=setup.source)
     question = PreemptQuestion(

@@ -20,7 +20,7 @@ from kschedx.cli.arguments.options import (
 )
 from kschedx.cli.printing.progress import progress_bar
 from kschedx.cli.printing.writing import what_if_of, write_report
-from kschedx.cli.sources.needs import Needs
+from kschedx.cli.sources.needs import Needs, ReplicaSetsToRead
 from kschedx.cli.sources.reading import read_cluster_and_setup
 lazy from kschedx.answers.pending.score import score as build_report
 lazy from kschedx.output.render.text.score import render_score
@@ -46,7 +46,9 @@ def score(
       kschedx score prod/api-7
       kschedx score prod/api-7 --top 3 -f cluster.json
     """
-    needs = Needs(namespace=namespace, operators=False)
+    needs = Needs(
+        namespace=namespace, operators=False, target=pod, replica_sets=ReplicaSetsToRead.IN_USE
+    )
     snapshot, setup = read_cluster_and_setup(sources, display, needs)
     with progress_bar(sys.stderr, "replaying", quiet=display.quiet):
         report = build_report(snapshot, pod, namespace, setup).with_best_nodes(top)

@@ -36,7 +36,7 @@ from kschedx.cli.printing.simulation_output import (
     parse_strictness,
     parse_timing,
 )
-from kschedx.cli.sources.needs import Needs
+from kschedx.cli.sources.needs import Needs, ReplicaSetsToRead
 from kschedx.cli.sources.reading import read_cluster_and_setup
 lazy from kschedx.answers.nodes.drain import DrainPlan, selected_nodes
 lazy from kschedx.answers.nodes.drain import simulate_drain as simulate
@@ -161,7 +161,9 @@ def simulate_drain(
     timeout_seconds = parse_duration_option(timeout) or 0
     timing = parse_timing(stop_seconds, start_seconds)
     needs = Needs(
-        namespace=namespace, expendable_classes=report_output.strictness.expendable_classes
+        namespace=namespace,
+        expendable_classes=report_output.strictness.expendable_classes,
+        replica_sets=ReplicaSetsToRead.IN_USE,
     )
     snapshot, setup = read_cluster_and_setup(sources, display, needs, autoscaler)
     plan = DrainPlan(

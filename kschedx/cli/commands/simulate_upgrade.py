@@ -47,7 +47,7 @@ from kschedx.cli.printing.simulation_output import (
     parse_timing,
 )
 from kschedx.cli.sources.live_cluster import LiveCluster
-from kschedx.cli.sources.needs import Needs
+from kschedx.cli.sources.needs import Needs, ReplicaSetsToRead
 from kschedx.cli.sources.reading import (
     file_progress_bar,
     max_bytes,
@@ -283,6 +283,7 @@ def simulate_upgrade(
         RequiredInput.CHANGE,
         namespace=namespace,
         target=target,
+        replica_sets=ReplicaSetsToRead.ALL if every else ReplicaSetsToRead.IN_USE,
         other_namespaces=manifests.namespaces if manifests else (),
         writes=bool(to),
         expendable_classes=report_output.strictness.expendable_classes,

@@ -39,7 +39,7 @@ from kschedx.cli.printing.simulation_output import (
     parse_timing,
 )
 from kschedx.cli.sources.live_cluster import LiveCluster
-from kschedx.cli.sources.needs import Needs
+from kschedx.cli.sources.needs import Needs, ReplicaSetsToRead
 from kschedx.cli.sources.reading import (
     max_bytes,
     read_cluster_and_setup,
@@ -144,6 +144,7 @@ def try_commands(
         namespace=namespace,
         other_namespaces=script.namespaces(namespace or live.namespace or "default"),
         writes=True,
+        replica_sets=ReplicaSetsToRead.IN_USE,
         expendable_classes=report_output.strictness.expendable_classes,
     )
     snapshot, setup = read_cluster_and_setup(sources, display, needs, autoscaler, live=live)

@@ -19,7 +19,7 @@ from kschedx.cli.arguments.options import (
 )
 from kschedx.cli.printing.progress import progress_bar
 from kschedx.cli.printing.writing import what_if_of, write_report
-from kschedx.cli.sources.needs import Needs
+from kschedx.cli.sources.needs import Needs, ReplicaSetsToRead
 from kschedx.cli.sources.reading import read_cluster_and_setup
 from kschedx.cli.sources.required_input import RequiredInput, require_nodes
 lazy from kschedx.answers.pending.verify import verify as build_report
@@ -46,7 +46,7 @@ def verify(
       kschedx verify -n prod -f cluster.json
     """
     namespace = None if all_namespaces else namespace
-    needs = Needs(RequiredInput.PODS, namespace=namespace, all_history=False)
+    needs = Needs(RequiredInput.PODS, namespace=namespace, replica_sets=ReplicaSetsToRead.ASKED)
     snapshot, setup = read_cluster_and_setup(sources, display, needs)
     # Files without nodes are accepted, but a denied permission to list nodes is an error.
     if snapshot.coverage.is_unreadable("Node"):

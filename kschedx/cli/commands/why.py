@@ -26,7 +26,7 @@ from kschedx.cli.arguments.options import (
 from kschedx.cli.printing.answer_writer import AnswerWriter
 from kschedx.cli.printing.writing import write_fix
 from kschedx.cli.sources.live_cluster import add_cluster_options
-from kschedx.cli.sources.needs import EventsToRead, Needs
+from kschedx.cli.sources.needs import EventsToRead, Needs, ReplicaSetsToRead
 from kschedx.cli.sources.reading import read_cluster_and_setup
 from kschedx.cli.sources.required_input import RequiredInput
 lazy from kschedx.answers.pending.pod_groups import why_group_or_queue
@@ -128,13 +128,14 @@ def why(
     if fix is not None and output is PageFormat.HTML:
         raise UsageError("options-contradict", "--fix cannot be used with -o html")
     namespace = None if all_namespaces else namespace
+    is_only_diagnosis = no_fixes and fix is None and target and not is_all_pods
     needs = Needs(
         RequiredInput.PODS,
         namespace=namespace,
         target=None if is_all_pods else target,
         events=EventsToRead.ASKED,
         head_start=True,
-        all_history=fix is not None or not no_fixes or is_all_pods or not target,
+        replica_sets=ReplicaSetsToRead.ASKED if is_only_diagnosis else ReplicaSetsToRead.IN_USE,
         takes_excerpts=True,
         takes_cut_off=not exit_code,
     )

@@ -26,7 +26,7 @@ from kschedx.cli.arguments.options import (
     parse_duration_option,
 )
 from kschedx.cli.printing.progress import hidden_progress, progress_bar
-from kschedx.cli.sources.needs import Needs
+from kschedx.cli.sources.needs import Needs, ReplicaSetsToRead
 from kschedx.cli.sources.required_input import required_kinds
 lazy from kschedx.advice.edits.edit import Step
 lazy from kschedx.answers.question.setup import set_up
@@ -148,11 +148,11 @@ class LiveCluster:
     ) -> ReplicaSetReader | None:
         """Return what reads ReplicaSets on demand; None if the answer would use all of them."""
         sources = self._sources
-        if needs.all_history or sources.with_files or sources.without or sources.add_nodes:
+        namespaces = needs.history_namespaces
+        if namespaces is None or sources.with_files or sources.without or sources.add_nodes:
             return None
-        if needs.target and not needs.history_namespace:  # It is searched for in all namespaces.
-            return None
-        return ReplicaSetReader(cluster, self.access.connect, needs.history_namespace or "")
+        simulates = needs.replica_sets is ReplicaSetsToRead.IN_USE
+        return ReplicaSetReader(cluster, self.access.connect, namespaces, simulates=simulates)
 
     def _follower_for(self, cluster: ClusterConnection) -> Follower | None:
         if self.follower is None:

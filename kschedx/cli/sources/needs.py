@@ -21,6 +21,19 @@ class EventsToRead(enum.Enum):
     ALL = enum.auto()
 
 
+class ReplicaSetsToRead(enum.Enum):
+    """Selects the ReplicaSets that a command reads at once from a large live cluster.
+
+    Others are requested when the answer uses them, so a wrong choice costs only time.
+    """
+
+    ASKED = enum.auto()
+    """Those in the namespaces that the user asks about."""
+    IN_USE = enum.auto()
+    """Also all that have or want pods, since a simulation can evict or move any pod."""
+    ALL = enum.auto()
+
+
 class Needs(NamedTuple):
     """What a command asks about, which objects it needs for that, and which input it takes."""
 
@@ -46,12 +59,7 @@ class Needs(NamedTuple):
     """The PriorityClasses that --accept makes expendable."""
     head_start: bool = False
     """Whether to index the pods of a live cluster while they still arrive."""
-    all_history: bool = True
-    """Whether the answer may use the ReplicaSets of all namespaces.
-
-    A simulation does: its pods can evict or move those of any workload, and a request for each
-    controller that then acts would take longer than one list of all.
-    """
+    replica_sets: ReplicaSetsToRead = ReplicaSetsToRead.ALL
     reactions: bool = True
     """Whether to simulate how controllers react to --with and --without."""
     takes_excerpts: bool = False
@@ -75,16 +83,19 @@ class Needs(NamedTuple):
         return EventScope(self.namespace, self.target, is_for_all, self.preemptor)
 
     @property
-    def history_namespace(self) -> str | None:
-        """The namespace whose ReplicaSets are likely to be used; None if no namespace is."""
-        match (self.target or "").split("/"):
+    def history_namespaces(self) -> tuple[str, ...] | None:
+        """The namespaces whose retired ReplicaSets are likely to be used; None stands for all."""
+        if self.replica_sets is ReplicaSetsToRead.ALL:
+            return None
+        match (self.target or self.preemptor).split("/"):
             case [""]:
-                return None
+                return tuple(self.other_namespaces)
             case [_, namespace, _]:  # KIND/NAMESPACE/NAME
-                return namespace
+                return (namespace, *self.other_namespaces)
             case [first, _] if not (self.namespace or find_kind(first)):
-                return first
-        return self.namespace
+                return (first, *self.other_namespaces)
+        # A target without a namespace is searched for in all of them.
+        return (self.namespace, *self.other_namespaces) if self.namespace else None
 
     def fallback_namespaces(self, default: str) -> tuple[str, ...]:
         """Return the namespaces to read if the user may not list all pods, the likeliest first.

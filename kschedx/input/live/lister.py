@@ -320,8 +320,10 @@ class Lister(RetryingReader):
         has_failed = kind.groups[0] and kind.name in self._not_served
         return [] if has_failed and not served else [*served, newest]
 
-    def read(self, kind: Kind, name: str = "", *, namespace: str = "") -> ListResult:
-        """List all objects of a kind, or only those with this name or in this namespace.
+    def read(
+        self, kind: Kind, name: str = "", *, namespace: str = "", labels: str = ""
+    ) -> ListResult:
+        """List all objects of a kind, or only those with this name, namespace or label selector.
 
         Raises KschedxError if the server cannot be used.
         """
@@ -335,7 +337,8 @@ class Lister(RetryingReader):
                 return ListResult(kind, None, f"not read, because they are served only as {others}")
         for version in versions:
             try:
-                objects = self._read_list(kind.list_url_path(version, namespace), kind, name)
+                path = kind.list_url_path(version, namespace)
+                objects = self._read_list(path, kind, name, labels)
                 return ListResult(kind, objects, namespace=namespace)
             except UnreadableError as error:
                 reason = str(error)
@@ -419,19 +422,20 @@ class Lister(RetryingReader):
             self.originals.maps.insert(0, page.originals)
         return page.objects
 
-    def _read_list(self, path: str, kind: Kind, name: str) -> Mapping[str, Object]:
+    def _read_list(self, path: str, kind: Kind, name: str, labels: str) -> Mapping[str, Object]:
         """Return a whole list. An empty `name` means all objects."""
         selector = f"metadata.name={name}" if name else _SELECTORS.get(kind.type_if_loaded, "")
         is_old = may_need_conversion(path.removeprefix("/apis/").rpartition("/")[0])
         decoder = PageDecoder(kind, self._transport.display_name, is_old)
-        read = partial(self._request_list, path, selector, decoder)
-        return self._keep(
-            self._follower.list(path, selector, decoder, read) if self._follower else read()
-        )
+        read = partial(self._request_list, path, selector, labels, decoder)
+        if self._follower is None or labels:
+            return self._keep(read())
+        return self._keep(self._follower.list(path, selector, decoder, read))
 
-    def _request_list(self, path: str, selector: str, decoder: PageDecoder) -> Page:
+    def _request_list(self, path: str, fields: str, labels: str, decoder: PageDecoder) -> Page:
         """Request a whole list, and start again if it expires."""
-        selection = {"fieldSelector": selector} if selector else {}
+        selectors = {"fieldSelector": fields, "labelSelector": labels}
+        selection = {name: selector for name, selector in selectors.items() if selector}
         in_pages = {"limit": PAGE_ITEMS}
         # Like the scheduler itself, read what the server holds in memory; etcd would be much
         # slower. The last attempt has no pages, so it has no continue token that could expire.

@@ -38,6 +38,7 @@ from kschedx.model.ecosystem.event_phrases import (
 )
 from kschedx.model.snapshot.kinds import BY_TYPE, POD_OWNERS, WORKLOADS, Kind
 from kschedx.model.snapshot.on_demand import read_so_far
+from kschedx.model.snapshot.retired import in_namespace_without_retired
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.model.snapshot.unknown_fields import UNKNOWN_UID_PREFIX
 
@@ -98,7 +99,12 @@ def workloads_lacking_pods(snapshot: Snapshot, namespace: str = "") -> list[Work
     lacking: list[Workload] = []
     for kind in kinds:
         # Of a kind that is read on demand, those that lack pods were read with the cluster.
-        items = read_so_far(snapshot.within(kind, namespace))
+        items = snapshot.all(kind)
+        items = (
+            in_namespace_without_retired(kind, items, namespace)
+            if namespace
+            else read_so_far(items)
+        )
         desired = _desired_pods(kind.kind_name, is_all=not namespace).in_values_of(items)
         keys = {
             key for key, (owner, pods) in desired.items() if pods > len(active_pods.get(owner, ()))

@@ -2,13 +2,17 @@
 
 It is a mapping like any other in `Snapshot.objects`, so an answer is the same whether or not its
 code knows of it. A lookup reads the key's namespace, and an iteration or `len` reads everything.
-Each request costs a round trip, so code that will look up many keys says so with `expect`.
+`in_use` reads only those that have or want pods. Each request costs a round trip, so code that will
+look up many keys says so with `expect`.
 """
 
+from collections import defaultdict
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
+from functools import cached_property
 from itertools import product
 from typing import Any, Final, NamedTuple
 
+from kschedx.base.overlay import Overlay, updated_mapping
 from kschedx.model.api.meta import Object
 
 _MAX_PARTS_AT_ONCE: Final = 64
@@ -21,6 +25,8 @@ class Part(NamedTuple):
 
     namespace: str = ""
     name: str = ""
+    only_in_use: bool = False
+    """Whether objects that neither have nor want pods may be left out."""
 
     @classmethod
     def of(cls, key: str) -> Part:
@@ -28,11 +34,12 @@ class Part(NamedTuple):
         return cls(namespace, name)
 
     def is_within(self, parts: Collection[Part]) -> bool:
-        wider = product((self.namespace, ""), (self.name, ""))
+        wider = product((self.namespace, ""), (self.name, ""), {self.only_in_use, False})
         return any(part in parts for part in wider)
 
 
 ALL: Final = Part()
+IN_USE: Final = Part(only_in_use=True)
 ReadParts = Callable[[Sequence[Part]], Sequence[Mapping[str, Any]]]
 """Returns the objects of each part by key. It raises an error for a part that it cannot read."""
 
@@ -47,7 +54,8 @@ class _Source:
         self._single_namespaces = 0
 
     def has(self, part: Part) -> bool:
-        return ALL in self._keys_by_part or part.is_within(self._keys_by_part)
+        is_known = f"{part.namespace}/{part.name}" in self.objects
+        return is_known or ALL in self._keys_by_part or part.is_within(self._keys_by_part)
 
     def read(self, parts: Iterable[Part]) -> None:
         """Read those of the parts that have not been read, in one round trip."""
@@ -55,7 +63,7 @@ class _Source:
         if len(missing) > _MAX_PARTS_AT_ONCE:
             missing = [ALL]
         for part, listed in zip(missing, self._read(missing) if missing else (), strict=True):
-            # Only a whole namespace, or everything, is ever iterated over.
+            # A part with a name is never iterated over.
             prefix = part.namespace and f"{part.namespace}/"
             known = [] if part.name else [key for key in self.objects if key.startswith(prefix)]
             self.objects |= {key: listed[key] for key in listed if not self.has(Part.of(key))}
@@ -78,6 +86,10 @@ class _Source:
             return [key for key in self._keys_by_part[ALL] if key.startswith(prefix)]
         return self._keys_by_part[part]
 
+    def keys_in_use(self) -> Collection[str]:
+        self.read([IN_USE])
+        return self._keys_by_part[IN_USE if IN_USE in self._keys_by_part else ALL]
+
 
 class OnDemand[T: Object](Mapping[str, T]):
     """The objects of a kind by key. The cluster is known to have some."""
@@ -92,7 +104,8 @@ class OnDemand[T: Object](Mapping[str, T]):
 
     def __getitem__(self, key: str) -> T:
         if key not in self._converted:
-            if all(part := Part.of(key)):  # no object has an empty namespace or name
+            part = Part.of(key)
+            if part.namespace and part.name:  # no object has an empty one
                 self._source.require(part)
             self._converted[key] = self._convert(self._source.objects[key])
         return self._converted[key]
@@ -108,9 +121,27 @@ class OnDemand[T: Object](Mapping[str, T]):
 
     def in_namespace(self, namespace: str) -> Mapping[str, T]:
         if namespace not in self._by_namespace:
-            keys = self._source.keys(namespace) if namespace else ()
+            # A lookup may try the start of a target, such as "deploy/shop", as a namespace.
+            keys = self._source.keys(namespace) if namespace and "/" not in namespace else ()
             self._by_namespace[namespace] = {key: self[key] for key in keys}
         return self._by_namespace[namespace]
+
+    def in_use(self) -> Mapping[str, T]:
+        """Return the objects that have or want pods, and perhaps others."""
+        return {key: self[key] for key in self._source.keys_in_use()}
+
+    def in_use_in(self, namespace: str) -> Mapping[str, T]:
+        """Return the same for one namespace. It is read alone, unless all in use have been read."""
+        if not self._source.has(IN_USE):
+            return self.in_namespace(namespace)
+        return self._in_use_by_namespace.get(namespace, {})
+
+    @cached_property
+    def _in_use_by_namespace(self) -> Mapping[str, Mapping[str, T]]:
+        by_namespace = defaultdict[str, dict[str, T]](dict)
+        for key, item in self.in_use().items():
+            by_namespace[item.metadata.namespace][key] = item
+        return by_namespace
 
     def expect(self, parts: Iterable[Part]) -> None:
         """Read these parts now, so that their lookups do not each cost a round trip."""
@@ -126,4 +157,6 @@ class OnDemand[T: Object](Mapping[str, T]):
 
 def read_so_far[T: Object](items: Mapping[str, T]) -> Mapping[str, T]:
     """Return those of a kind's objects that cost no further request."""
+    if isinstance(items, Overlay) and isinstance(items.base, OnDemand):
+        return updated_mapping(items.base.read_so_far(), items.changed, items.removed)
     return items.read_so_far() if isinstance(items, OnDemand) else items

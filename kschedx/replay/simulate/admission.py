@@ -25,7 +25,7 @@ from kschedx.model.cluster.views.pod_view import PodView
 from kschedx.model.cluster.workloads.ownership import Owner
 from kschedx.model.cluster.workloads.revisions import (
     is_of_revision,
-    revisions_of,
+    revisions_for,
     template_of_revision,
 )
 from kschedx.model.snapshot.admission.admit import Admission
@@ -194,7 +194,7 @@ class SimulatedAdmission:
 
     def _source_of(self, pod: Pod, workload: Workload) -> Object:
         """Return the older revision that the pod is made from, or else its workload."""
-        revisions = revisions_of(workload, self._snapshot)
+        revisions = revisions_for([pod], workload, self._snapshot)
         newest_is_current = revisions and template_of_revision(revisions[0]) == workload.template
         older_revisions = revisions[1:] if newest_is_current else revisions
         return next(

@@ -135,6 +135,8 @@ class DeleteWorkload(Action):
         # Delete the pods first, so that their events can still look up the workload.
         for live in world.store.pods_of_workload(self.owner):
             world.delete(live.key, why=Deleted.WITH_OWNER.of())
+        if item := world.store.workloads.get(self.owner):
+            world.load_history(item)
         for owner in reversed(world.store.with_replica_sets(self.owner)):
             world.forget_workload(owner)
 

@@ -11,6 +11,7 @@ from functools import cache, cached_property
 from typing import Any, Final
 
 from kschedx.base.caching import LazyDict
+from kschedx.base.overlay import updated_mapping
 from kschedx.base.record import Record, field, replace
 from kschedx.model.api.event import Event
 from kschedx.model.api.lease import Lease
@@ -37,9 +38,11 @@ from kschedx.model.cluster.views.cluster_view import ClusterView
 from kschedx.model.cluster.workloads.budgets import BudgetIndex
 from kschedx.model.cluster.workloads.ownership import (
     Owner,
+    owner_of,
     workloads_with_name_label,
 )
 from kschedx.model.snapshot.kinds import OPERATOR_KINDS, WORKLOADS
+from kschedx.model.snapshot.retired import without_retired
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.engine.causes.simulation import CannotStart
 from kschedx.replay.simulate.live_pod import LivePod
@@ -47,7 +50,11 @@ from kschedx.replay.simulate.named_pods import derive_operator_workloads, may_ow
 from kschedx.replay.simulate.pod_table import PodTable
 from kschedx.replay.simulate.snapshot_pods import SnapshotPods
 from kschedx.replay.simulate.store import ObjectStore
-from kschedx.replay.simulate.stored_workloads import ownership_fields, store_with_workloads
+from kschedx.replay.simulate.stored_workloads import (
+    add_retired_controllers,
+    ownership_fields,
+    store_with_workloads,
+)
 from kschedx.replay.simulate.unready_pods import UnreadyPods
 from kschedx.replay.simulate.webhook_endpoints import ServedWebhook, served_webhooks
 
@@ -91,7 +98,7 @@ class InitialState(Record, dict=True):
 
     @cached_property
     def workloads_by_kind(self) -> Mapping[type[Object], Mapping[str, Object]]:
-        """The store's workloads, as a snapshot holds them.
+        """The store's workloads as a snapshot holds them, and the retired ReplicaSets.
 
         This leaves out an operator's workload, which is no API object but derived from its pods.
         """
@@ -99,10 +106,9 @@ class InitialState(Record, dict=True):
         by_kind: dict[type[Object], Mapping[str, Object]] = {}
         for kind in WORKLOADS:
             items = self.snapshot.all(kind)
-            has_all = stored.issuperset(map(id, items.values()))
-            by_kind[kind] = (
-                items if has_all else {key: it for key, it in items.items() if id(it) in stored}
-            )
+            in_use = without_retired(self.snapshot, kind)
+            left_out = [key for key, item in in_use.items() if id(item) not in stored]
+            by_kind[kind] = updated_mapping(items, {}, left_out) if left_out else items
         return by_kind
 
     @cached_property
@@ -286,7 +292,10 @@ class InitialState(Record, dict=True):
                     return None
                 if isinstance(new, Workload) and store.workloads.get(Owner.of(new)) is old:
                     store.put_workload(new)
+                elif isinstance(old, Workload) and old.holds_one_revision:
+                    return None  # a retired ReplicaSet may be in use again
                 namespaces.add(new.namespace)
+        add_retired_controllers(store, snapshot, (owner_of(pod.metadata) for pod in changed_pods))
         # An operator's workload is derived from its pods, so derive it anew in these namespaces.
         for namespace in sorted(namespaces):
             old_derived = derive_operator_workloads(

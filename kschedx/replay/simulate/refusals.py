@@ -275,8 +275,7 @@ class Refusals:
         If so, a simulation finds the refusal by itself. It does not if a dump lacks some of them.
         """
         quota = self._snapshot.get(ResourceQuota, f"{owner.namespace}/{quota_name}")
-        replica_sets = self._snapshot.all(ReplicaSet).values()
-        count = sum(replica_set.namespace == owner.namespace for replica_set in replica_sets)
+        count = len(self._snapshot.in_namespace(ReplicaSet, owner.namespace))
         return replica_set_refusal(owner.namespace, count, filter(None, [quota])) is not None
 
     def _older_reporters(self, stored: Workload) -> frozenset[Owner]:

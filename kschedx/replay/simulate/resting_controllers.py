@@ -17,7 +17,7 @@ from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.admission.quotas import QuotaRefusal
 from kschedx.model.cluster.admission.retries import MAX_PAUSE_SECONDS
 from kschedx.model.cluster.clock import Seconds
-from kschedx.model.cluster.workloads.ownership import Owner
+from kschedx.model.cluster.workloads.ownership import Owner, replica_sets_of
 from kschedx.model.cluster.workloads.pod_counts import has_failure_on_record
 from kschedx.model.snapshot.events import workloads_lacking_pods
 from kschedx.model.snapshot.snapshot import Snapshot
@@ -176,7 +176,7 @@ class RestingControllers:
         for item in workloads_with_uncreated_pods(snapshot, namespace):
             owner = Owner.of(item)
             # If a Deployment has ReplicaSets, it is they that try again.
-            creates_pods = not initial.store.replica_sets_of(owner)
+            creates_pods = not replica_sets_of(initial.snapshot, item)
             if creates_pods and self._is_refused(item, admission):
                 refused.add(owner)
         return sorted(refused)

@@ -15,6 +15,7 @@ from kschedx.base.record import Record, replace
 from kschedx.base.work import work_done
 from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod
+from kschedx.model.api.workloads.replicaset import ReplicaSet
 from kschedx.model.cluster.status.readiness import ready_since
 from kschedx.model.snapshot.snapshot import Snapshot, key_of
 from kschedx.replay.simulate import chance
@@ -126,6 +127,9 @@ def snapshot_of(world: World, pods: Mapping[str, Pod]) -> Snapshot:
             removed[type(old)].append(key_of(old))
         if new is not None:
             changed[type(new)][key_of(new)] = new
+    for owner in sorted(world.deleted_workloads):
+        if owner.kind == ReplicaSet.kind_name and not (owner in at_start or owner in present):
+            removed[ReplicaSet].append(f"{owner.namespace}/{owner.name}")  # it was retired
     objects = dict(world.snapshot.objects)
     objects[Pod] = pods
     for kind, items in world.initial.workloads_by_kind.items():

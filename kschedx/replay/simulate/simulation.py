@@ -340,6 +340,8 @@ def _prepare_replica_sets(world: World, workload: Workload, before: Workload | N
     """
     restored = restored_revision(workload)
     keeps_template = before is not None and before.templates == workload.templates
+    if restored or not keeps_template:
+        world.load_history(workload)
     for owner in world.store.replica_sets_of(Owner.of(workload)):
         # For an operator's workload, these are its pods' owners, which may not have been read.
         stored = world.store.workloads.get(owner)

@@ -1,14 +1,18 @@
 """Puts the workloads of a snapshot into an `ObjectStore`.
 
-With their old ReplicaSets, they are more than the pods. A command does that for several snapshots,
-and under `kschedx shell` so does each further command. So the last store is used again, if its
-workloads have changed only in ways that leave its indexes as they are.
+A command does that for several snapshots, and under `kschedx shell` so does each further command.
+So the last store is used again, if its workloads have changed only in ways that leave its indexes
+as they are.
+
+A retired ReplicaSet is left out, unless a pod of it is left. `World.load_history` adds the others
+for a Deployment that needs them.
 """
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 
 from kschedx.base.overlay import changed_keys
 from kschedx.model.api.meta import Object
+from kschedx.model.api.workloads.replicaset import ReplicaSet
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.workloads.ownership import (
     Owner,
@@ -16,6 +20,7 @@ from kschedx.model.cluster.workloads.ownership import (
     workloads_with_name_label,
 )
 from kschedx.model.snapshot.kinds import WORKLOADS
+from kschedx.model.snapshot.retired import without_retired
 from kschedx.model.snapshot.snapshot import Snapshot
 from kschedx.replay.simulate.pod_table import PodTable
 from kschedx.replay.simulate.store import ObjectStore
@@ -28,12 +33,27 @@ _last_stores: list[tuple[_ByKind, ObjectStore]] = []
 
 def store_with_workloads(table: PodTable, snapshot: Snapshot) -> ObjectStore:
     """Return a store with the pods in `table`, and the workloads of `snapshot`."""
-    by_kind = [snapshot.all(kind) for kind in WORKLOADS]
+    by_kind = [without_retired(snapshot, kind) for kind in WORKLOADS]
     updated = (_updated(store, before, by_kind) for before, store in _last_stores)
     store = next(updated, None) or _new_store(table, snapshot, by_kind)
     store.pods = table
     _last_stores[:] = [(by_kind, store.copy())]
+    add_retired_controllers(store, snapshot, table.owners())
     return store
+
+
+def add_retired_controllers(
+    store: ObjectStore, snapshot: Snapshot, owners: Iterable[Owner | None]
+) -> None:
+    """Add those of these controllers of pods that are retired ReplicaSets."""
+    missing = {
+        owner
+        for owner in owners
+        if owner and owner.kind == ReplicaSet.kind_name and owner not in store.workloads
+    }
+    for _, namespace, name in sorted(missing):
+        if (item := snapshot.get(ReplicaSet, f"{namespace}/{name}")) and item.is_retired:
+            store.put_workload(item)
 
 
 def ownership_fields(item: Object) -> object:

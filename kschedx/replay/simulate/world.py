@@ -17,6 +17,7 @@ from kschedx.base.work import Units, charge_work
 from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod, PodCondition
 from kschedx.model.api.storage import PersistentVolumeClaim
+from kschedx.model.api.workloads.replicaset import ReplicaSet
 from kschedx.model.api.workloads.workload import Workload
 from kschedx.model.cluster.admission.pod_creation import CreationRefusal
 from kschedx.model.cluster.admission.quotas import QuotaRefusal
@@ -24,8 +25,8 @@ from kschedx.model.cluster.clock import Timing
 from kschedx.model.cluster.scheduling.device_claims import release_devices, with_claims
 from kschedx.model.cluster.storage.attachments import holds_volumes
 from kschedx.model.cluster.views.pod_view import PodView
-from kschedx.model.cluster.workloads.ownership import Owner, is_one_per_node
-from kschedx.model.snapshot.snapshot import Snapshot
+from kschedx.model.cluster.workloads.ownership import Owner, is_one_per_node, replica_sets_of
+from kschedx.model.snapshot.snapshot import Snapshot, key_of
 from kschedx.replay.engine.queue import PodChangeKind, PodEvent
 from kschedx.replay.simulate.control_plane import ControlPlane
 from kschedx.replay.simulate.controllers.persistent_volumes import (
@@ -107,6 +108,27 @@ class World(WorldState):
         if self.store.workloads.get(owner) != item:
             self.store.put_workload(item)
             self._mark_dirty(owner)
+
+    def load_history(self, item: Workload) -> None:
+        """Add a workload's retired ReplicaSets to the store, or `item` itself if it is one.
+
+        The store starts without them, so that a simulation reads and copies only those that matter.
+        """
+        owner = Owner.of(item)
+        if owner in self.with_history:
+            return
+        self.with_history.add(owner)
+        snapshot = self.initial.snapshot
+        itself = snapshot.get(ReplicaSet, key_of(item)) if item.holds_one_revision else None
+        for replica_set in (itself,) if itself else replica_sets_of(snapshot, item):
+            if self.lacks_retired(replica_set):
+                self.store.put_workload(replica_set)
+
+    def lacks_retired(self, replica_set: ReplicaSet) -> bool:
+        """Return whether a ReplicaSet of the snapshot still exists, but is not in the store."""
+        owner = Owner.of(replica_set)
+        is_known = owner in self.store.workloads or owner in self.deleted_workloads
+        return replica_set.is_retired and not is_known
 
     def forget_workload(self, owner: Owner) -> None:
         """Delete a workload, so that no controller replaces its pods."""

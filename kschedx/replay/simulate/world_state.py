@@ -118,6 +118,8 @@ class WorldState:
         self.new_workloads: set[Owner] = set()
         """Workloads that are created during the simulation, and so have no pods in the snapshot."""
         self.deleted_workloads: set[Owner] = set()
+        self.with_history: set[Owner] = set()
+        """The workloads whose retired ReplicaSets have been added to the store."""
         self.have_chosen_deletion: set[Owner | None] = set()
         """The controllers that have chosen one of several equal pods to delete."""
         self.may_delete_in_vain: set[Owner | None] = set()

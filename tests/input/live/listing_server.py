@@ -44,6 +44,14 @@ def matches(item: Raw, selector: str) -> bool:
     return not selector or (value == wanted) != field.endswith("!")
 
 
+def has_label(item: Raw, selector: str) -> bool:
+    """Evaluate "!KEY" or "KEY in (A,B)". Any other selector matches all."""
+    labels = item["metadata"].get("labels") or {}
+    if found := re.fullmatch(r"(\S+) in \((.*)\)", selector):
+        return labels.get(found[1]) in found[2].split(",")
+    return not (selector.startswith("!") and selector[1:] in labels)
+
+
 class ListingServer:
     """Records its requests. The short name of a kind is its first three letters."""
 
@@ -85,6 +93,7 @@ class ListingServer:
             if (item["apiVersion"].rpartition("/")[0], plural_of(item)) == (group, plural)
             and namespace in ("", item["metadata"].get("namespace", namespace))
             and matches(item, stated.get("fieldSelector", ""))
+            and has_label(item, stated.get("labelSelector", ""))
         ]
         start = int(stated.get("continue", 0))
         is_paged = "limit" in stated and "resourceVersion" not in stated

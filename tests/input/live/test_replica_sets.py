@@ -1,4 +1,4 @@
-"""A question that simulates nothing requests few ReplicaSets, and its answer stays the same."""
+"""A question requests only the ReplicaSets that it needs, and its answer stays the same."""
 
 import json
 import os
@@ -8,6 +8,7 @@ from unittest import mock
 
 import pytest
 
+from benchmarks.clusters import as_stored
 from kschedx.input.live import replica_sets
 from kschedx.input.live.client import HttpResponse
 from kschedx.input.live.lister import Lister
@@ -15,6 +16,7 @@ from kschedx.input.live.nearby import EventScope
 from kschedx.input.live.read import read_cluster
 from kschedx.model.api.workloads.replicaset import ReplicaSet
 from kschedx.model.snapshot.on_demand import Part
+from kschedx.model.snapshot.retired import without_retired
 from kschedx.model.snapshot.snapshot import Snapshot
 from tests.input.live.listing_server import ListingServer, Raw
 from tests.questions import QUESTIONS, Answer, ask
@@ -51,12 +53,13 @@ class TableServer(ListingServer):
         return HttpResponse(200, {}, json.dumps(table).encode())
 
     def replica_set_lists(self) -> list[str]:
-        """Return "table", or "NAMESPACE/NAME" with empty parts for any, for each request."""
+        """Return "table", "labels", or "NAMESPACE/NAME" with empty parts for any, by request."""
         lists = []
         for path in (path for path in self.asked if "/replicasets" in path):
             namespace = path.partition("namespaces/")[2].partition("/")[0]
             name = path.partition("name=")[2]
-            lists.append("table" if "includeObject" in path else f"{namespace}/{name}")
+            part = "labels" if "labelSelector" in path else f"{namespace}/{name}"
+            lists.append("table" if "includeObject" in path else part)
         return sorted(lists)
 
 
@@ -123,11 +126,11 @@ WHY = "why", "web-0", "-n", "shop", "--no-fixes"
 
 def answer(server: ListingServer, folder: Path, *question: str) -> Answer:
     with connected(server, folder) as source:
-        return ask(*question, *source)
+        return ask(question[0], *source, *question[1:])
 
 
 def read(server: ListingServer, connect: object = None) -> Snapshot:
-    reader = replica_sets.ReplicaSetReader(server, connect, "shop")
+    reader = replica_sets.ReplicaSetReader(server, connect, ["shop"])
     return read_cluster(server, events=EventScope("shop", "web-0"), replica_sets=reader)
 
 
@@ -137,10 +140,11 @@ def read(server: ListingServer, connect: object = None) -> Snapshot:
         (WHY, ["a/one", "b/two", "shop/", "table"]),
         (("why", "shop/web-0", "--no-fixes"), ["a/one", "b/two", "shop/", "table"]),
         (("why", "web", "-n", "shop", "--no-fixes"), ["a/one", "b/two", "shop/", "table"]),
-        (WHY[:-1], ["/"]),
+        (WHY[:-1], ["labels", "shop/", "table"]),
+        (("why", "web-0"), ["/"]),
         ((*WHY, "-v"), ["/"]),
-        (("why", "--no-fixes"), ["/"]),
-        (("why", "pods", "-n", "shop", "--no-fixes"), ["/"]),
+        (("why", "--no-fixes"), ["labels", "shop/", "table"]),
+        (("why", "pods", "-n", "shop", "--no-fixes"), ["labels", "shop/", "table"]),
         (("capacity",), ["table"]),
         (("capacity", "-n", "shop"), ["table"]),
         (("verify",), ["table"]),
@@ -229,6 +233,71 @@ def test_refusal_that_quotes_a_command_is_hidden_in_a_replica_set_that_is_read_l
     assert "hunter2" not in late.conditions[0].message
 
 
+AS_STORED = sorted(
+    as_stored.cluster(nodes=15, pods_per_node=5),
+    key=lambda each: f"{each['metadata'].get('namespace')}/{each['metadata']['name']}",
+)
+LEDGER = as_stored.PENDING_POD
+NEW_IMAGE = "kubectl", "set", "image", "deploy/app-1", "-n", "team-1", "app=other:2"
+
+
+@pytest.mark.parametrize(
+    ("question", "namespace"),
+    [
+        (("why", LEDGER), "team-0"),
+        (("why",), "team-0"),
+        (("preempt", LEDGER), "team-0"),
+        (("simulate-drain", as_stored.node_name(1)), "team-0"),
+        (("simulate-upgrade", "deploy/team-1/app-1"), "team-1"),
+        (("try", "--dry-run=none", "--", *NEW_IMAGE), "team-1"),
+    ],
+)
+def test_simulation_reads_only_the_history_of_the_namespace_that_it_is_about(
+    tmp_path: Path, question: Sequence[str], namespace: str
+) -> None:
+    on_demand = answer(server := TableServer(AS_STORED), tmp_path, *question)
+
+    assert on_demand == answer(ListingServer(AS_STORED), tmp_path, *question)
+    assert on_demand.code == 0, on_demand.err
+    assert server.replica_set_lists() == ["labels", "labels", "table", f"{namespace}/"]
+
+
+def in_use(items: Sequence[Raw]) -> tuple[list[str], list[str]]:
+    """Return the keys of the ReplicaSets that a simulation gets, and the requests for them."""
+    reader = replica_sets.ReplicaSetReader(server := TableServer(items), None, [], simulates=True)
+    snapshot = read_cluster(server, replica_sets=reader)
+    return list(without_retired(snapshot, ReplicaSet)), server.replica_set_lists()
+
+
+def with_hash(items: list[Raw], value: str) -> list[Raw]:
+    items[0]["metadata"]["labels"] = {"pod-template-hash": value}
+    return items
+
+
+def test_those_in_use_are_selected_by_their_hashes() -> None:
+    items = [*with_hash(workload("a/web-1", 0), "1"), *with_hash(workload("a/web-2", 1), "2")]
+
+    assert in_use([*items, *workload("b/bare", 0)]) == (
+        ["a/web-2", "b/bare"],
+        ["labels", "labels", "table"],
+    )
+
+
+def test_all_are_read_if_a_name_does_not_end_in_its_hash() -> None:
+    assert in_use(with_hash(workload("a/web-1", 1), "2")) == (
+        ["a/web-1"],
+        ["/", "labels", "labels", "table"],
+    )
+
+
+def test_all_are_read_if_the_server_would_compare_too_many_hashes(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    monkeypatch.setattr(replica_sets, "MAX_SELECTED_BY_HASH", 0)
+
+    assert in_use(with_hash(workload("a/web-1", 1), "1")) == (["a/web-1"], ["/", "table"])
+
+
 def recorded_clusters(part: int) -> Iterator[tuple[str, list[Raw]]]:
     for name, words in QUESTIONS.items():
         if part_of(name) == part and name.startswith("incidents/") and words[-1].endswith(".json"):
@@ -249,6 +318,8 @@ def questions_about(items: Sequence[Raw]) -> Iterator[tuple[str, ...]]:
             metadata = each["metadata"]
             target = f"{each['kind'].lower()}/{metadata['name']}"
             yield "why", target, "-n", metadata["namespace"], "--no-fixes", "-o", "json"
+        for each in pending[:1]:
+            yield "why", f"{each['metadata']['namespace']}/{each['metadata']['name']}", "-o", "json"
         if any(each["kind"] == "Node" for each in items):
             yield "capacity", "-o", "json"
 

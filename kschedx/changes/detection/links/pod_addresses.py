@@ -18,6 +18,7 @@ from kschedx.model.snapshot.admission.config_addresses import all_addresses
 from kschedx.model.snapshot.admission.pod_links import pod_links_of
 from kschedx.model.snapshot.field_path import FieldPath, Where
 from kschedx.model.snapshot.kinds import POD_OWNERS
+from kschedx.model.snapshot.retired import without_retired
 
 ALL_NAMESPACES: Final = ""
 """The namespace of a changed object that has none, such as a Namespace itself."""
@@ -100,7 +101,7 @@ def _client_namespaces(cluster: LinkedCluster, namespaces: Collection[str]) -> s
         if any(each.namespace in namespaces for addresses in by_key.values() for each in addresses)
     }
     for kind in POD_OWNERS:
-        for item in cluster.snapshot.all(kind).values():
+        for item in without_retired(cluster.snapshot, kind).values():
             is_listed = item.namespace in found or item.namespace in namespaces
             if not is_listed and _names_service_in(item, namespaces, cluster):
                 found.add(item.namespace)

@@ -14,7 +14,12 @@ from kschedx.model.api.numbers import Int32
 from kschedx.model.api.pod import Pod, PodTemplate
 from kschedx.model.api.struct import Struct
 from kschedx.model.api.workloads.revision import Revision
-from kschedx.model.api.workloads.workload import Scalable, Templated, WorkloadCondition
+from kschedx.model.api.workloads.workload import (
+    TEMPLATE_HASH_LABEL,
+    Scalable,
+    Templated,
+    WorkloadCondition,
+)
 
 
 class ReplicaSetSpec(Struct, frozen=True):
@@ -40,6 +45,15 @@ class ReplicaSet(Scalable, Templated, Revision, frozen=True, kw_only=True):
     holds_one_revision: ClassVar[bool] = True
     reports_refused_pods: ClassVar[bool] = True
     owns_pods: ClassVar[bool] = True
+
+    @property
+    def is_retired(self) -> bool:
+        """Whether this is a revision of a Deployment that neither wants nor reports any pod.
+
+        It depends only on what the API server shows in a table, or can select by.
+        """
+        is_empty = self.spec.replicas == 0 and not self.status.replicas
+        return is_empty and TEMPLATE_HASH_LABEL in self.metadata.labels
 
     def is_template_current_for(self, pod: Pod) -> bool:
         return True  # a Deployment creates a new ReplicaSet for each template

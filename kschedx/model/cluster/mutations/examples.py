@@ -41,6 +41,7 @@ from kschedx.model.cluster.mutations.mutation import POD_RULE_LISTS, Mutation, c
 from kschedx.model.cluster.workloads.ownership import Owner, owner_of, pods_in_namespace
 from kschedx.model.ecosystem.injectors import INJECTOR_OF, Injector, is_unlisted_switch
 from kschedx.model.snapshot.coverage import Omission
+from kschedx.model.snapshot.retired import in_namespace_without_retired
 from kschedx.model.snapshot.snapshot import Snapshot
 
 Marks = frozenset[tuple[str, str]]
@@ -90,8 +91,10 @@ class Examples:
 
     def _find_newest_replica_sets(self, namespace: str) -> Mapping[Owner | None, ReplicaSet]:
         """Return the newest ReplicaSet of each owner, among those that are not scaled to zero."""
-        replica_sets = self.snapshot.in_namespace(ReplicaSet, namespace).values()
-        active = (item for item in replica_sets if item.replicas)
+        replica_sets = in_namespace_without_retired(
+            ReplicaSet, self.snapshot.all(ReplicaSet), namespace
+        )
+        active = (item for item in replica_sets.values() if item.replicas)
         oldest_first = sorted(active, key=lambda item: item.metadata.creation_timestamp or "")
         return {owner_of(item.metadata): item for item in oldest_first}
 

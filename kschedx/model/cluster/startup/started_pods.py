@@ -12,7 +12,7 @@ from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import SUCCEEDED, Pod
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.api.workloads.workload import Workload
-from kschedx.model.cluster.workloads.revisions import is_of_revision, revisions_of
+from kschedx.model.cluster.workloads.revisions import is_of_revision, revisions_for
 from kschedx.model.snapshot.admission.requirements import requirements_of
 from kschedx.model.snapshot.snapshot import Snapshot
 
@@ -28,11 +28,11 @@ def sources_of(pods: Iterable[Pod], workload: Workload, snapshot: Snapshot) -> l
 
     The workload stands in for a revision whose references the input does not show.
     """
-    revisions = revisions_of(workload, snapshot)
+    remaining = list(pods)
+    revisions = revisions_for(remaining, workload, snapshot)
     # Only a paused workload can have a template that is newer than its newest revision.
     is_paused = isinstance(workload, Rollable) and workload.paused
     earlier: list[Object] = []
-    remaining = list(pods)
     for revision in revisions if is_paused else revisions[1:]:
         others = [pod for pod in remaining if not is_of_revision(pod, revision)]
         if len(others) < len(remaining) and requirements_of(revision, snapshot) is not None:

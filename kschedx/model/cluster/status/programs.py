@@ -27,6 +27,7 @@ from kschedx.model.cluster.workloads.ownership import (
     workload_kind,
 )
 from kschedx.model.snapshot.kinds import WORKLOADS
+from kschedx.model.snapshot.retired import without_retired
 from kschedx.model.snapshot.snapshot import Snapshot
 
 _APP_LABELS: Final = ("k8s-app", "app", "app.kubernetes.io/name", "component")
@@ -297,7 +298,7 @@ def _programs_of_workloads(
     """Return a program for each workload in the snapshot, except ReplicaSets with a controller."""
     programs: dict[Owner, Program] = {}
     for kind in WORKLOADS:
-        for workload in snapshot.all(kind).values():
+        for workload in without_retired(snapshot, kind).values():
             if not (workload.holds_one_revision and workload.metadata.controller):
                 owner = Owner.of(workload)
                 programs[owner] = Program(*owner, workload, by_owner.get(owner, ()))

@@ -9,15 +9,18 @@ from kschedx.base.record import replace
 from kschedx.model.api.meta import LabelSelector, ObjectMeta, OwnerReference
 from kschedx.model.api.workloads.deployment import Deployment
 from kschedx.model.api.workloads.replicaset import ReplicaSet, ReplicaSetSpec, ReplicaSetStatus
-from kschedx.model.cluster.workloads.ownership import pods_of, replica_sets_of
+from kschedx.model.cluster.workloads.ownership import Owner, owner_of, pods_of, replica_sets_of
+from kschedx.model.snapshot.retired import without_retired
 from kschedx.model.snapshot.snapshot import Snapshot
 
 
 def with_implied_replica_sets(snapshot: Snapshot) -> Snapshot:
     """Add the ReplicaSet of each Deployment that has none, and whose rollout is complete."""
     implied: list[ReplicaSet] = []
+    in_use = {owner_of(item.metadata) for item in without_retired(snapshot, ReplicaSet).values()}
     for deployment in snapshot.all(Deployment).values():
-        if not deployment.status.replicas or replica_sets_of(snapshot, deployment):
+        is_complete = not deployment.status.replicas or Owner.of(deployment) in in_use
+        if is_complete or replica_sets_of(snapshot, deployment):
             continue
         if replica_set := _infer_replica_set(deployment, snapshot):
             implied.append(replica_set)

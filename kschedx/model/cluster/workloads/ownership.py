@@ -15,7 +15,7 @@ Differences: a controller is recognized by its group, kind and name, its uid is 
 
 from collections import defaultdict
 from collections.abc import Callable, Mapping, Sequence
-from functools import lru_cache
+from functools import lru_cache, partial
 from typing import Final, NamedTuple
 
 from kschedx.base.caching import LazyDict, cached_for_last
@@ -39,6 +39,7 @@ from kschedx.model.snapshot.kinds import (
     WORKLOADS,
     WORKLOADS_BY_NAME,
 )
+from kschedx.model.snapshot.retired import in_namespace_without_retired
 from kschedx.model.snapshot.snapshot import Snapshot, in_namespace
 
 _TEMPLATED_KINDS_BY_NAME: Final = frozendict() | {
@@ -163,9 +164,9 @@ def _controller_of(item: Object) -> Owner | None:
 class _OwnerIndex[T: Object]:
     """The objects of one kind by namespace, owner and label. Each index is built on first use."""
 
-    def __init__(self, kind: type[T], items: Mapping[str, T]) -> None:
+    def __init__(self, in_namespace: Callable[[str], Mapping[str, T]]) -> None:
         self._by_namespace = LazyDict[str, Sequence[T]](
-            lambda namespace: list(in_namespace(kind, items, namespace).values())
+            lambda namespace: list(in_namespace(namespace).values())
         )
         self._positions: dict[object, dict[Owner | None, list[int]]] = {}
         self._by_label = LazyDict[tuple[str, str], Mapping[str, Sequence[T]]](self._group_by_value)
@@ -203,20 +204,28 @@ class _OwnerIndex[T: Object]:
 
 @cached_for_last
 def _pod_index(pods: Mapping[str, Pod]) -> _OwnerIndex[Pod]:
-    return _OwnerIndex(Pod, pods)
+    return _OwnerIndex(partial(in_namespace, Pod, pods))
 
 
 @cached_for_last
 def _replica_set_index(sets: Mapping[str, ReplicaSet]) -> _OwnerIndex[ReplicaSet]:
-    return _OwnerIndex(ReplicaSet, sets)
+    return _OwnerIndex(partial(in_namespace, ReplicaSet, sets))
 
 
-def replica_sets_of(snapshot: Snapshot, workload: Workload) -> tuple[ReplicaSet, ...]:
+@cached_for_last
+def _index_without_retired(sets: Mapping[str, ReplicaSet]) -> _OwnerIndex[ReplicaSet]:
+    return _OwnerIndex(partial(in_namespace_without_retired, ReplicaSet, sets))
+
+
+def replica_sets_of(
+    snapshot: Snapshot, workload: Workload, *, with_retired: bool = True
+) -> tuple[ReplicaSet, ...]:
     """Return the ReplicaSets that the workload controls, in the snapshot's order."""
     if not workload.uses_replica_sets:
         return ()
     owner = Owner.of(workload)
-    index = _replica_set_index(snapshot.all(ReplicaSet))
+    index_of = _replica_set_index if with_retired else _index_without_retired
+    index = index_of(snapshot.all(ReplicaSet))
     replica_sets = index.in_namespace(owner.namespace)
     return tuple(replica_sets[position] for position in index.positions_of(owner))
 
@@ -243,8 +252,8 @@ def workload_from_replica_set_name(pod: Pod) -> Owner | None:
 def pods_of(snapshot: Snapshot, workload: Workload) -> tuple[Pod, ...]:
     """Return the workload's pods, including finished ones, in the snapshot's order.
 
-    A Deployment's pods are found even if their ReplicaSet is not in the snapshot, because the
-    ReplicaSet's name starts with the Deployment's name.
+    A Deployment's pods are found even if their ReplicaSet is retired or not in the snapshot,
+    because the ReplicaSet's name starts with the Deployment's name.
     """
     owner = Owner.of(workload)
     index = _pod_index(snapshot.all(Pod))
@@ -255,7 +264,7 @@ def pods_of(snapshot: Snapshot, workload: Workload) -> tuple[Pod, ...]:
     if not workload.uses_replica_sets:
         return tuple(pods[position] for position in index.positions_of(owner))
     positions: set[int] = set()
-    for replica_set in replica_sets_of(snapshot, workload):
+    for replica_set in replica_sets_of(snapshot, workload, with_retired=False):
         positions.update(index.positions_of(Owner.of(replica_set)))
     positions.update(index.positions_of(owner, workload_from_replica_set_name))
     return tuple(pods[position] for position in sorted(positions))

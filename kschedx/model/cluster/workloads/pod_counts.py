@@ -21,7 +21,6 @@ from kschedx.model.api.policy import LimitRange
 from kschedx.model.api.release import Release
 from kschedx.model.api.selectors import EVERYTHING, Selector
 from kschedx.model.api.workloads.job import CronJob, Job
-from kschedx.model.api.workloads.replicaset import ReplicaSet
 from kschedx.model.api.workloads.rollable import Rollable
 from kschedx.model.api.workloads.workload import PodOwner, Workload
 from kschedx.model.cluster.admission.new_claims import claim_limit_refusals
@@ -64,6 +63,7 @@ from kschedx.model.snapshot.admission.admit import Admission
 from kschedx.model.snapshot.events import FAILED_CREATE
 from kschedx.model.snapshot.kinds import WORKLOADS
 from kschedx.model.snapshot.other_objects import seen_generation
+from kschedx.model.snapshot.retired import without_retired
 from kschedx.model.snapshot.snapshot import Snapshot
 
 REFUSAL_ENDED: Final = "refusal-ended"
@@ -253,14 +253,13 @@ def _troubled_candidates(
     by_owner: Mapping[Owner | None, Sequence[Pod]],
 ) -> dict[Owner, Workload | CronJob]:
     """Return the topmost workloads that lack pods or may be stuck, by cheap tests only."""
-    with_replica_sets = {owner_of(item.metadata) for item in snapshot.all(ReplicaSet).values()}
     candidates: dict[Owner, Workload | CronJob] = {}
     for item in _all_workloads(snapshot):
         if namespace in (None, item.namespace) and selector.matches(item.template.metadata.labels):
             pods = by_owner.get(Owner.of(item), ())
             # If the workload has ReplicaSets, the loop counts the pods of each of those instead.
-            has_replica_sets = Owner.of(item) in with_replica_sets
-            lacks_pods = not has_replica_sets and item.desired_pods > len(active_pods(pods))
+            has_too_few = item.desired_pods > len(active_pods(pods))
+            lacks_pods = has_too_few and not replica_sets_of(snapshot, item)
             if lacks_pods or _may_be_stuck(item, pods, snapshot):
                 top = _topmost_workload(item, snapshot)
                 candidates.setdefault(Owner.of(top), top)
@@ -274,7 +273,7 @@ def _troubled_candidates(
 
 def _all_workloads(snapshot: Snapshot) -> Iterator[Workload]:
     for kind in WORKLOADS:
-        yield from snapshot.all(kind).values()
+        yield from without_retired(snapshot, kind).values()
 
 
 def _topmost_workload(item: Workload, snapshot: Snapshot) -> Workload | CronJob:
@@ -526,8 +525,9 @@ def recorded_failures(
     """
     # During a rollout, the newest ReplicaSet's report comes first. An older ReplicaSet may blame
     # what the newest has corrected, and so may a Deployment's own condition, which keeps its first
-    # message.
-    replica_sets = sorted(replica_sets_of(snapshot, workload), key=revision_number, reverse=True)
+    # message. A retired ReplicaSet wants no pod, so its report no longer holds.
+    in_use = replica_sets_of(snapshot, workload, with_retired=False)
+    replica_sets = sorted(in_use, key=revision_number, reverse=True)
     is_rolling_out = sum(bool(replica_set.replicas) for replica_set in replica_sets) > 1
     holders = (*replica_sets, workload) if is_rolling_out else (workload, *replica_sets)
     reports = [

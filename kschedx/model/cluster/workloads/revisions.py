@@ -9,7 +9,7 @@ A saved snapshot file lacks most fields of a template. So the results of the com
 objects that the template refers to, are saved as `TemplateFacts`.
 """
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
 from kschedx.base.addresses import hide_in_addresses
@@ -34,7 +34,13 @@ from kschedx.model.api.workloads.workload import (
     Workload,
 )
 from kschedx.model.cluster.views.cluster_view import ClusterView
-from kschedx.model.cluster.workloads.ownership import Owner, owner_of, pods_by_owner, pods_of
+from kschedx.model.cluster.workloads.ownership import (
+    Owner,
+    owner_of,
+    pods_by_owner,
+    pods_of,
+    replica_sets_of,
+)
 from kschedx.model.snapshot.kinds import ROLLED_OUT
 from kschedx.model.snapshot.snapshot import Snapshot, key_of
 
@@ -142,6 +148,18 @@ def revisions_of(workload: Workload, snapshot: Snapshot) -> list[Revision]:
     return sorted(_group_by_owner(stored).get(owner, ()), key=_revision_sort_key, reverse=True)
 
 
+def revisions_for(pods: Sequence[Pod], workload: Workload, snapshot: Snapshot) -> list[Revision]:
+    """Return `revisions_of` the workload, or only the newest if all these pods are made from it.
+
+    Most pods are, and the workload's history then need not be read.
+    """
+    if _REVISION_ANNOTATION in workload.metadata.annotations:
+        for item in replica_sets_of(snapshot, workload, with_retired=False):
+            if has_revision_of(item, workload) and all(is_of_revision(pod, item) for pod in pods):
+                return [item]
+    return revisions_of(workload, snapshot)
+
+
 def previous_revision(workload: Workload, snapshot: Snapshot) -> Revision | None:
     """Return the older revision that still has pods, or else the one before the newest.
 
@@ -154,6 +172,12 @@ def previous_revision(workload: Workload, snapshot: Snapshot) -> Revision | None
         if revision.name == current_name or revision.replicas:
             return revision
     return older[0] if older else None
+
+
+def has_revision_of(replica_set: ReplicaSet, deployment: Workload) -> bool:
+    """Return whether the annotations show that a ReplicaSet is its Deployment's latest revision."""
+    revision = deployment.metadata.annotations.get(_REVISION_ANNOTATION)
+    return replica_set.metadata.annotations.get(_REVISION_ANNOTATION) == revision
 
 
 def revision_number(revision: Revision) -> int:

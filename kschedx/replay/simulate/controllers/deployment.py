@@ -22,7 +22,7 @@ from kschedx.model.api.workloads.replicaset import ReplicaSet
 from kschedx.model.api.workloads.workload import TEMPLATE_HASH_LABEL, Workload
 from kschedx.model.cluster.clock import Seconds
 from kschedx.model.cluster.workloads.ownership import Owner
-from kschedx.model.cluster.workloads.revisions import without_hash
+from kschedx.model.cluster.workloads.revisions import has_revision_of, without_hash
 from kschedx.replay.simulate.controllers.controller import (
     Controller,
     MissedDeadline,
@@ -36,7 +36,6 @@ from kschedx.replay.simulate.world import World
 
 DESIRED_REPLICAS_ANNOTATION: Final = "deployment.kubernetes.io/desired-replicas"
 """The annotation with the Deployment's replicas when a ReplicaSet was last scaled."""
-REVISION_ANNOTATION: Final = "deployment.kubernetes.io/revision"
 MAX_REPLICAS_ANNOTATION: Final = "deployment.kubernetes.io/max-replicas"
 """The annotation with replicas plus maxSurge when a ReplicaSet was last scaled."""
 _NO_DEADLINE: Final = 2**31 - 1
@@ -82,6 +81,11 @@ class _ReplicaSets:
             self.total_replicas = _total_replicas(self._by_age)
             self.is_resized = _is_resized(self)
             self.new = self._find_new()
+        # A retired ReplicaSet may have the template, as after a rollback or with no replicas.
+        is_latest = self.new is not None and has_revision_of(self.new, self.item)
+        if not is_latest and self.owner not in self.world.with_history:
+            self.world.load_history(self.item)
+            self.refresh()
 
     def all(self) -> list[ReplicaSet]:
         """Return the Deployment's ReplicaSets, the oldest first."""
@@ -95,11 +99,8 @@ class _ReplicaSets:
         the oldest is chosen. Upstream: FindNewReplicaSet.
         """
         matching = [rs for rs in self.all() if self._is_current(rs.spec.template)]
-        revision = self.item.metadata.annotations.get(REVISION_ANNOTATION)
-        for replica_set in matching:
-            if replica_set.metadata.annotations.get(REVISION_ANNOTATION) == revision:
-                return replica_set
-        return matching[0] if matching else None
+        latest = (rs for rs in matching if has_revision_of(rs, self.item))
+        return next(latest, matching[0] if matching else None)
 
     def old(self) -> list[ReplicaSet]:
         new = self.new

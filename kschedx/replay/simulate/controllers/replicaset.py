@@ -87,12 +87,13 @@ def create_replica_set(
     quotas = world.snapshot.in_namespace(ResourceQuota, item.namespace).values()
     # A quota may report more ReplicaSets than were read from the cluster. Those count too.
     read_count = 0
+    existing_count = world.store.replica_set_counts[item.namespace]
     if quotas:
         initial_sets = world.initial.snapshot.in_namespace(ReplicaSet, item.namespace).values()
         read_count = sum(
             not rs.metadata.uid.startswith(SIMULATED_UID_PREFIX) for rs in initial_sets
         )
-    existing_count = world.store.replica_set_counts[item.namespace]
+        existing_count += sum(map(world.lacks_retired, initial_sets))
     refusal = replica_set_refusal(item.namespace, existing_count, quotas, read_count)
     if refusal is not None:
         world.blocked.record_refusal(Owner.of(item), refusal)
