@@ -362,6 +362,17 @@ def test_a_missing_program_is_a_usage_error(capsys):
     assert "./no-such-program: not found, or not executable" in capsys.readouterr().err
 
 
+def test_a_script_without_an_interpreter_line_runs_in_sh(kubeconfig, tmp_path):
+    script = tmp_path / "deploy.sh"
+    script.write_text('echo "started $1"\n')
+    script.chmod(0o700)
+
+    environment = marked_environment(tmp_path, kubeconfig)
+    result = run_kschedx(["shell", "--", str(script), "web"], environment)
+
+    assert (result.code, result.out) == (0, b"started web\n")
+
+
 def test_an_unreachable_cluster_starts_no_shell(tmp_path):
     with watched_cluster([]) as stopped:
         kubeconfig = stopped.write_kubeconfig(tmp_path / "kubeconfig")

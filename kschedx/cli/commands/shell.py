@@ -3,6 +3,7 @@
 The folder `cli/shell` has the processes that do that. This one becomes the user's shell.
 """
 
+import errno
 import os
 import shutil
 import signal
@@ -85,7 +86,13 @@ def shell(
     environment = {**os.environ, VARIABLE: server.start()}
     for number in (signal.SIGPIPE, signal.SIGXFSZ):  # Python ignores these, and exec keeps that
         signal.signal(number, signal.SIG_DFL)
-    os.execve(program, words, environment)
+    try:
+        os.execve(program, words, environment)
+    except OSError as error:
+        if error.errno != errno.ENOEXEC:
+            raise
+    # As in any shell, a script without a #! line is one for sh.
+    os.execve("/bin/sh", ["sh", program, *words[1:]], environment)
 
 
 def _describe(

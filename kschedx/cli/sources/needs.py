@@ -111,5 +111,7 @@ class Needs(NamedTuple):
             case [_, namespace, _]:  # KIND/NAMESPACE/NAME
                 return (namespace,)
             case [first, _]:  # "jobs/x" is a Job, or a pod in the namespace "jobs"
-                return (default, first) if find_kind(first) else (first,)
+                if not find_kind(first):
+                    return (first,)
+                return (default,) if self.namespace else (default, first)
         return (default,)
