@@ -13,7 +13,6 @@ import os
 import re
 from collections import Counter, defaultdict
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from contextlib import suppress
 from functools import partial
 from itertools import batched, chain
 from operator import itemgetter
@@ -26,7 +25,13 @@ from kschedx.base.record import replace
 from kschedx.input.live.client import CONNECTIONS, HttpResponse
 from kschedx.input.live.lister import Lister, ListResult
 from kschedx.input.live.pages import Originals
-from kschedx.input.live.retries import ExpiredError, Transport, UnreadableError, read_whole_body
+from kschedx.input.live.retries import (
+    FORBIDDEN,
+    ExpiredError,
+    Transport,
+    UnreadableError,
+    read_whole_body,
+)
 from kschedx.input.live.threads import in_parallel
 from kschedx.model.api.meta import Object
 from kschedx.model.api.pod import Pod
@@ -93,13 +98,17 @@ class ReplicaSetReader:
     def read(self, read_all: Callable[[], ListResult]) -> ListResult:
         """Return the ReplicaSets on demand. Call `read_all` if they are few, or have no table."""
         path = f"{_KIND.list_url_path()}?includeObject=None&resourceVersion=0"
-        # The usual request reports what is wrong.
-        with suppress(UnreadableError, ExpiredError, KschedxError, LateReadError):
+        try:
             self._rows = self._lister.get(path, self._decode_table, tries=1, accept=_AS_TABLE)
             if len(self._rows) > MAX_READ_AT_ONCE:
                 in_use = [IN_USE] if self._simulates else []
                 self._objects.expect([*in_use, *map(Part, self._namespaces)])
                 return ListResult(_KIND, self._objects)
+        except UnreadableError as error:
+            if str(error) == FORBIDDEN:  # A second refusal would only fill the audit log.
+                return ListResult(_KIND, None, FORBIDDEN)
+        except ExpiredError, KschedxError, LateReadError:
+            pass  # The usual request reports what is wrong.
         return read_all()
 
     def completed(self, snapshot: Snapshot) -> Snapshot:
