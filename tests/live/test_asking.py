@@ -141,7 +141,9 @@ class Shop:
         gone = "deploy/new sa/robot cm/old cm/fixed widget/w"
         self.run(f"kubectl delete {gone} -n shop --ignore-not-found")
         self.run("kubectl delete deploy new -n fresh --ignore-not-found")
-        self.run(apply(deployment(), verb="replace --save-config"))
+        # A replace ends in a conflict if the controller writes the status at that moment.
+        replace = apply(deployment(), verb="replace --save-config")
+        assert any(self.run(replace).returncode == 0 for _ in range(5))
         self.run(apply(named("ConfigMap", "fixed", immutable=True, data={"mode": "slow"})))
         assert self.settles(60)
 
