@@ -271,8 +271,10 @@ def _rule_violations(proposal: Proposal, release: Release) -> Iterator[RuleViola
 
     reported_paths = set()
     for violation in violations:
-        is_edit_of_saved = violation.misses_saved_field and proposal.manifest is None
-        if violation.is_missing_field and not (proposal.has_all_fields or is_edit_of_saved):
+        is_shown_by_edit = proposal.manifest is None and (
+            violation.misses_saved_field or _is_in_replaced_list(violation.segments, document)
+        )
+        if violation.is_missing_field and not (proposal.has_all_fields or is_shown_by_edit):
             continue
         if proposal.may_replace_variables and is_placeholder(violation.judged_value):
             continue
@@ -280,6 +282,19 @@ def _rule_violations(proposal: Proposal, release: Release) -> Iterator[RuleViola
         if is_new and violation.segments not in reported_paths:
             reported_paths.add(violation.segments)
             yield violation
+
+
+def _is_in_replaced_list(segments: Address, document: Value) -> bool:
+    """Return whether a field is in an item of a list that a patch replaces, such as the taints.
+
+    Such an item is not merged with a stored one, so a field that it lacks is really missing.
+    """
+    schema = schema_in(document)
+    for segment in segments[:-1]:
+        if schema.is_list and not schema.keys:
+            return True
+        schema = schema.item_schema if schema.is_list else schema.field_schema(str(segment))
+    return False
 
 
 def _violations_in(document: Value, release: Release) -> list[RuleViolation]:
