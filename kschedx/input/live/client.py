@@ -57,6 +57,7 @@ _CONNECT_SECONDS: Final = 10.0
 _READ_SECONDS: Final = 60.0
 _MAX_REDIRECTS: Final = 10
 _SUCCESS: Final = (HTTPStatus.OK, HTTPStatus.CREATED)
+_CLOSED_BY_PEER: Final = ssl.SSLEOFError, ssl.SSLZeroReturnError, ssl.SSLSyscallError
 _CERTIFICATE_PROBLEM: Final = lazy_compile(r"certificate verify failed: ([^(]*)")
 _PEM_BLOCK: Final = lazy_compile(r"-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----")
 
@@ -343,21 +344,26 @@ class ClusterConnection:
     def _no_answer_error(self, error: Exception) -> NoAnswerError:
         """Convert a connection error to a NoAnswerError whose message is safe to show.
 
-        The original message is never used, because it may contain the request's credentials. For a
-        TLS error, an exception is raised instead of returned, because a retry would not help.
+        The original message is never used, because it may contain the request's credentials. If the
+        certificate is not trusted, an exception is raised instead, because a retry would not help.
         """
         tls_error = next(
             (cause for cause in _exception_chain(error) if isinstance(cause, exceptions.SSLError)),
             None,
         )
-        if tls_error is not None:
+        # A busy server or a load balancer may close a connection in the middle of its handshake.
+        was_closed = any(isinstance(cause, _CLOSED_BY_PEER) for cause in _exception_chain(error))
+        if tls_error is not None and not was_closed:
             match = _CERTIFICATE_PROBLEM.search(str(tls_error))
             problem = match[1].strip() if match else "the TLS handshake failed"
-            raise KschedxError(
+            not_trusted = KschedxError(
                 "not-trusted",
                 f"{self._server_phrase}{self._via_proxy} is not trusted: {problem}",
                 hint="check certificate-authority in the kubeconfig",
-            ) from None
+            )
+            if match:
+                raise not_trusted from None
+            return NoAnswerError(not_trusted)
         if isinstance(error, exceptions.ReadTimeoutError):
             _, read_seconds = self._timeouts
             timeout = KschedxError(

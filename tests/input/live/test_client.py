@@ -5,6 +5,7 @@ from __future__ import annotations
 import gzip
 import json
 import shutil
+import socket
 import subprocess
 import threading
 from contextlib import nullcontext
@@ -173,6 +174,27 @@ def test_a_server_of_another_name_is_not_trusted(tmp_path: Path) -> None:
 
     with pytest.raises(KschedxError, match="is not trusted: Hostname mismatch"):
         asked(cluster, {"token": "t"}, tmp_path)
+
+
+@pytest.mark.parametrize(
+    ("reply", "code"), [(b"", "api-unreachable"), (b"HTTP/1.1 400 No\r\n\r\n", "not-trusted")]
+)
+def test_a_handshake_that_breaks_off_may_be_repeated(
+    tmp_path: Path, reply: bytes, code: str
+) -> None:
+    def close_after_hello() -> None:
+        with listener.accept()[0] as connection:
+            connection.recv(1 << 16)
+            connection.sendall(reply)
+
+    with socket.create_server(("127.0.0.1", 0)) as listener:
+        threading.Thread(target=close_after_hello, daemon=True).start()
+        path = kubeconfig(tmp_path, server=f"https://127.0.0.1:{listener.getsockname()[1]}")
+
+        with pytest.raises(NoAnswerError) as raised:
+            connect(ClusterOptions(kubeconfig=str(path))).get("/version")
+
+    assert raised.value.problem.code == code
 
 
 def test_credentials_are_not_sent_without_tls(tmp_path: Path) -> None:
