@@ -378,7 +378,7 @@ class ClusterConnection:
             KschedxError(
                 "api-unreachable",
                 f"{self._server_phrase} cannot be reached{self._via_proxy}: "
-                f"{_describe_failure(error)}",
+                f"{_describe_failure(tls_error or error)}",
                 hint="-f FILE reads a snapshot instead",
             ),
             timed_out=isinstance(error, exceptions.ConnectTimeoutError) and not refused,

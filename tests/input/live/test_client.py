@@ -177,10 +177,14 @@ def test_a_server_of_another_name_is_not_trusted(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize(
-    ("reply", "code"), [(b"", "api-unreachable"), (b"HTTP/1.1 400 No\r\n\r\n", "not-trusted")]
+    ("reply", "code", "reason"),
+    [
+        (b"", "api-unreachable", "connection lost"),
+        (b"HTTP/1.1 400 No\r\n\r\n", "not-trusted", "the TLS handshake failed"),
+    ],
 )
 def test_a_handshake_that_breaks_off_may_be_repeated(
-    tmp_path: Path, reply: bytes, code: str
+    tmp_path: Path, reply: bytes, code: str, reason: str
 ) -> None:
     def close_after_hello() -> None:
         with listener.accept()[0] as connection:
@@ -195,6 +199,7 @@ def test_a_handshake_that_breaks_off_may_be_repeated(
             connect(ClusterOptions(kubeconfig=str(path))).get("/version")
 
     assert raised.value.problem.code == code
+    assert raised.value.problem.message.endswith(reason)
 
 
 def test_credentials_are_not_sent_without_tls(tmp_path: Path) -> None:
